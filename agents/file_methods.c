@@ -93,10 +93,7 @@ static json_t *encode(const unsigned char *data, size_t length)
 static enum status open_file(const char *spool, const char *name, int *ret_fd, struct stat *info,
                              struct error *err)
 {
-    enum status status = spool_check_name(name, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(spool_check_name(name, err));
     OWNED_FD int folder = open_spool(spool, err);
     if (folder < 0)
         return STATUS_SYSTEM;

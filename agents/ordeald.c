@@ -135,9 +135,7 @@ static enum status read_options(struct arena *arena, int argc, char **argv,
         } else if (letter == 'p') {
             protect[protect_count++] = optarg;
         } else if (letter == 'l') {
-            enum status status = parse_listen(arena, optarg, options, err);
-            if (status != STATUS_OK)
-                return status;
+            TRY(parse_listen(arena, optarg, options, err));
         } else {
             return error_set(err, STATUS_USAGE, "see 'ordeald --help'");
         }
@@ -150,9 +148,8 @@ static enum status read_options(struct arena *arena, int argc, char **argv,
 static enum status parse_options(struct arena *arena, int argc, char **argv,
                                  struct agent_options *options, struct error *err)
 {
-    enum status status = read_options(arena, argc, argv, options, err);
-
-    return status == STATUS_OK ? check_complete(options, err) : status;
+    TRY(read_options(arena, argc, argv, options, err));
+    return check_complete(options, err);
 }
 
 static int fail(const struct error *err)
@@ -166,12 +163,9 @@ static enum status become_guardian(struct arena *arena, struct agent_options *op
                                    char **argv, struct error *err)
 {
     char guardian[PATH_MAX], self[PATH_MAX];
-    enum status status = own_program_beside(guardian, sizeof guardian, "ordeal-guardian", err);
 
-    if (status == STATUS_OK)
-        status = own_program_beside(self, sizeof self, "ordeald", err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(own_program_beside(guardian, sizeof guardian, "ordeal-guardian", err));
+    TRY(own_program_beside(self, sizeof self, "ordeald", err));
     char **arguments = arena_array(arena, (size_t) argc + 8, sizeof *arguments);
     int count = 0;
     arguments[count++] = guardian;

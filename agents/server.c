@@ -473,19 +473,12 @@ static enum status prepare(struct agent *agent, struct error *err)
     static const struct guardian_events events = {
         .closed = on_fault_closed, .lever = on_lever, .lost = on_guardian_lost};
     const struct agent_options *options = agent->options;
-    enum status status = clock_boot_id(agent->boot_id, err);
 
-    if (status == STATUS_OK)
-        status = tls_context(TLS_AGENT, &options->files, &agent->tls, err);
-    if (status == STATUS_OK)
-        status = loop_new(&agent->loop, err);
-    if (status == STATUS_OK)
-        status =
-            guardian_link_new(agent->loop, options->state, &events, agent, &agent->guardian, err);
-    if (status == STATUS_OK)
-        status = rpc_listen(options->address, options->port, &agent->listener, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(clock_boot_id(agent->boot_id, err));
+    TRY(tls_context(TLS_AGENT, &options->files, &agent->tls, err));
+    TRY(loop_new(&agent->loop, err));
+    TRY(guardian_link_new(agent->loop, options->state, &events, agent, &agent->guardian, err));
+    TRY(rpc_listen(options->address, options->port, &agent->listener, err));
     loop_watch(agent->loop, agent->listener, POLLIN, accept_connection, agent);
     loop_on_signal(agent->loop, SIGTERM, on_terminate, agent);
     loop_on_signal(agent->loop, SIGINT, on_terminate, agent);

@@ -51,9 +51,8 @@ enum status scratch_remove(const struct session *session, const char *path, int6
 
     unsetenv(VARIABLE);
     scratch_kill_programs(path, deadline_ns);
-    enum status status =
-        postgres_files_remove(session, scratch_annex(arena, path), deadline_ns, err);
-    return status == STATUS_OK ? postgres_files_remove(session, path, deadline_ns, err) : status;
+    TRY(postgres_files_remove(session, scratch_annex(arena, path), deadline_ns, err));
+    return postgres_files_remove(session, path, deadline_ns, err);
 }
 
 enum status scratch_create(const struct session *session, const char *path, int64_t deadline_ns,

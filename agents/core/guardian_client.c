@@ -119,9 +119,7 @@ static enum status transmit(int fd, const char *data, size_t length, int64_t dea
         }
         if (errno != EAGAIN && errno != EINTR)
             return guardian_gone(err);
-        enum status status = await(fd, POLLOUT, deadline_ns, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(await(fd, POLLOUT, deadline_ns, err));
     }
     return STATUS_OK;
 }
@@ -130,11 +128,8 @@ static enum status read_line(struct guardian_connection *connection, struct buff
                              int64_t deadline_ns, struct error *err)
 {
     while (!take_line(&connection->input, line)) {
-        enum status status = await(connection->fd, POLLIN, deadline_ns, err);
-        if (status == STATUS_OK)
-            status = receive(connection->fd, &connection->input, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(await(connection->fd, POLLIN, deadline_ns, err));
+        TRY(receive(connection->fd, &connection->input, err));
     }
     return STATUS_OK;
 }
@@ -164,14 +159,10 @@ static enum status read_answer(struct guardian_connection *connection, int64_t d
     OWNED_BUFFER struct buffer line = BUFFER(INPUT_MAX);
 
     for (;;) {
-        enum status status = read_line(connection, &line, deadline_ns, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(read_line(connection, &line, deadline_ns, err));
         if (strcmp(buffer_text(&line), "ok") == 0)
             return STATUS_OK;
-        status = read_refusal(buffer_text(&line), err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(read_refusal(buffer_text(&line), err));
         if (lines != NULL)
             buffer_printf(lines, "%s\n", buffer_text(&line));
     }
@@ -382,10 +373,8 @@ enum status guardian_link_new(struct loop *loop, const char *state_folder,
                               struct guardian_link **ret_link, struct error *err)
 {
     int fd = -1;
-    enum status status = dial(state_folder, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(dial(state_folder, &fd, err));
     struct guardian_link *link = calloc(1, sizeof *link);
     if (link == NULL)
         abort();

@@ -125,21 +125,18 @@ static enum status check_use(const char *state_folder, const struct session *ses
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct policy policy;
-    enum status status = policy_load(arena, state_folder, &policy, err);
 
-    if (status == STATUS_OK && use == USE_CHANGE)
-        status = policy_allows_change(&policy, err);
-    if (status == STATUS_OK)
-        status = policy_allows_run(&policy, session != NULL && session->production, err);
-    return status;
+    TRY(policy_load(arena, state_folder, &policy, err));
+    if (use == USE_CHANGE)
+        TRY(policy_allows_change(&policy, err));
+    return policy_allows_run(&policy, session != NULL && session->production, err);
 }
 
 enum status permission_of_run(const char *state_folder, const struct session *session,
                               enum permission_use use, struct error *err)
 {
-    enum status status = check_lever(state_folder, err);
-
-    return status == STATUS_OK ? check_use(state_folder, session, use, err) : status;
+    TRY(check_lever(state_folder, err));
+    return check_use(state_folder, session, use, err);
 }
 
 /* A session is checked as a whole, because nearly every method uses several of its members. */

@@ -160,9 +160,8 @@ enum status policy_allows_fault(const struct policy *policy, const char *fault, 
     }
     for (size_t i = 0; i < json_array_size(paths); i++) {
         const char *path = json_string_value(json_array_get(paths, i));
-        enum status status = path == NULL ? STATUS_OK : allows_path(policy, fault, path, err);
-        if (status != STATUS_OK)
-            return status;
+        if (path != NULL)
+            TRY(allows_path(policy, fault, path, err));
     }
     return STATUS_OK;
 }

@@ -48,20 +48,18 @@ enum status http_request_read(const json_t *json, struct http_request *ret_reque
                               struct error *err)
 {
     struct http_request request = {0};
-    enum status status =
-        json_read(json, "request", err,
+
+    TRY(json_read(json, "request", err,
                   "{s:s, s?s, s?s, s?s, s?s, s?i, s?b, s:i, s?s, s?s, s?s, s?s, s?s, s?s, s?s !}",
                   "method", &request.method, "url", &request.url, "path", &request.path, "address",
                   &request.address, "name", &request.name, "port", &request.port, "tls",
                   &request.tls, "timeout_ms", &request.timeout_ms, "ca", &request.ca, "certificate",
                   &request.certificate, "key", &request.key, "user", &request.user, "password_file",
-                  &request.password_file, "token_file", &request.token_file, "body", &request.body);
-
-    if (status == STATUS_OK)
-        status = check_request(&request, err);
-    if (status == STATUS_OK)
-        *ret_request = request;
-    return status;
+                  &request.password_file, "token_file", &request.token_file, "body",
+                  &request.body));
+    TRY(check_request(&request, err));
+    *ret_request = request;
+    return STATUS_OK;
 }
 
 static const char *host_and_port(struct arena *arena, const char *host, int port)

@@ -354,10 +354,8 @@ static enum status work(struct worker *worker, int control, struct error *err)
     while (atomic_load(&worker->shared->stop_ns) == 0 && wait_more(start_ns, BEAT_MS))
         continue;
     make_clients(worker);
-    enum status status = open_ledger(worker, err);
-    if (status != STATUS_OK)
-        return status;
-    status = open_loop(worker, control, err);
+    TRY(open_ledger(worker, err));
+    enum status status = open_loop(worker, control, err);
     if (status == STATUS_OK)
         status = reserve_tokens(worker, err);
     if (status != STATUS_OK) {

@@ -65,10 +65,8 @@ enum status check_logins(FILE *input, FILE *output, struct error *err)
         return error_set(err, STATUS_USAGE, "--check-login reads a JSON array from stdin");
     for (size_t i = 0; i < json_array_size(logins); i++) {
         struct pg_target target = {0};
-        enum status status = read_target(json_array_get(logins, i), &target, err);
 
-        if (status != STATUS_OK)
-            return status;
+        TRY(read_target(json_array_get(logins, i), &target, err));
         json_array_append_new(results, result_of(arena, &target, silent));
     }
     if (json_dumpf(results, output, JSON_COMPACT) != 0 || fputc('\n', output) == EOF ||

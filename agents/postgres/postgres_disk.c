@@ -43,10 +43,8 @@ enum status postgres_control(struct arena *arena, const struct session *session,
     const char *argv[] = {postgres_program(arena, session, "pg_controldata"), "-D",
                           postgres_inner_data(session), NULL};
     OWNED_RESULT struct process_result result = {0};
-    enum status status = postgres_run(session, argv, NULL, deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_run(session, argv, NULL, deadline_ns, &result, err));
     const char *output = buffer_text(&result.output);
     const char *recovery_timeline = line_value(arena, output, "Min recovery ending loc's timeline");
     uint64_t checkpoint = pg_lsn_parse(line_value(arena, output, "Latest checkpoint location"));

@@ -78,10 +78,8 @@ enum status postgres_files_create(const struct session *session, const char *pat
 {
     uid_t uid = 0;
     gid_t gid = 0;
-    enum status status = postgres_owner(session, &uid, &gid, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_owner(session, &uid, &gid, err));
     if ((mkdir(path, 0700) != 0 && errno != EEXIST) || lchown(path, uid, gid) != 0)
         return error_system(err, "could not create %s", path);
     return STATUS_OK;

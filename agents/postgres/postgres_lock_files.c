@@ -33,10 +33,7 @@ static enum status wait_reaped(pid_t pid, int64_t deadline_ns, struct error *err
 static enum status remove_unwritten(const struct session *session, const char *path,
                                     struct error *err)
 {
-    enum status status = postgres_require_stopped(session, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(postgres_require_stopped(session, err));
     if (unlink(path) != 0 && errno != ENOENT)
         return error_system(err, "could not remove the empty lock file %s", path);
     log_line(LOG_WARNING, "removed the empty lock file %s", path);

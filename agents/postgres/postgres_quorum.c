@@ -48,12 +48,9 @@ static int needed_standbys(const char *sync_set)
 static enum status begin_commit(struct commit *commit, struct error *err)
 {
     static const char sql[] = "SELECT pg_logical_emit_message(true, 'ordeal', 'quorum wait')";
-    enum status status =
-        pg_query(commit->session, "SET synchronous_commit = on; SET client_min_messages = warning",
-                 commit->deadline_ns, NULL, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query(commit->session, "SET synchronous_commit = on; SET client_min_messages = warning",
+                 commit->deadline_ns, NULL, err));
     if (PQsetnonblocking(commit->session, 1) != 0 || PQsendQuery(commit->session, sql) != 1 ||
         PQflush(commit->session) < 0)
         return error_set(err, STATUS_UNREACHABLE, "connection lost while sending the commit");
@@ -103,11 +100,8 @@ static enum status watch(struct commit *commit, int64_t deadline_ns, struct erro
     bool over = false;
 
     while (!over) {
-        enum status status = look(commit, err);
-        if (status == STATUS_OK)
-            status = take_answer(commit, &over, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(look(commit, err));
+        TRY(take_answer(commit, &over, err));
         if (!over && deadline_passed(deadline_ns))
             return STATUS_OK;
         if (!over && deadline_passed(eager_ns) && !postgres_wait_turn(deadline_ns))
@@ -122,14 +116,11 @@ static enum status confirmed(struct arena *arena, struct commit *commit, struct 
 {
     const char *values[] = {commit->message_lsn};
     OWNED_PG_RESULT PGresult *result = NULL;
-    enum status status =
-        pg_query_params(commit->watcher,
+
+    TRY(pg_query_params(commit->watcher,
                         "SELECT application_name FROM pg_stat_replication WHERE flush_lsn > $1"
                         " AND sync_state IN ('sync', 'quorum') ORDER BY 1",
-                        1, values, commit->deadline_ns, &result, err);
-
-    if (status != STATUS_OK)
-        return status;
+                        1, values, commit->deadline_ns, &result, err));
     for (int i = 0; i < PQntuples(result); i++)
         LIST_ADD(arena, *names, arena_strdup(arena, PQgetvalue(result, i, 0)));
     return STATUS_OK;

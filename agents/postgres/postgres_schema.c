@@ -14,16 +14,14 @@ enum status postgres_schema_of(PGconn *connection, const char *run, int64_t dead
     bool by_name = pg_url_inherited() != NULL; /* it is the run's own; catalogs may be hidden */
     const char *values[] = {by_name ? pg_url_schema(arena, run) : run};
     OWNED_PG_RESULT PGresult *result = NULL;
-    enum status status = pg_query_params(
-        connection,
-        by_name ? "SELECT name FROM to_regnamespace($1) AS name WHERE name IS NOT NULL"
-                : "SELECT quote_ident(nspname) FROM pg_namespace"
-                  " WHERE obj_description(oid, 'pg_namespace') = '" POSTGRES_SCHEMA_MARK
-                  "' || $1::text ORDER BY " POSTGRES_IS_SUPERUSER("nspowner") " DESC",
-        1, values, deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query_params(connection,
+                        by_name
+                            ? "SELECT name FROM to_regnamespace($1) AS name WHERE name IS NOT NULL"
+                            : "SELECT quote_ident(nspname) FROM pg_namespace"
+                              " WHERE obj_description(oid, 'pg_namespace') = '" POSTGRES_SCHEMA_MARK
+                              "' || $1::text ORDER BY " POSTGRES_IS_SUPERUSER("nspowner") " DESC",
+                        1, values, deadline_ns, &result, err));
     if (PQntuples(result) == 0)
         return error_set(err, STATUS_NOT_FOUND, "database %s has no workload schema for run %s",
                          PQdb(connection), run);

@@ -91,12 +91,10 @@ static enum status connect_to_server(struct views *views, struct error *err)
     int64_t deadline_ns = deadline_in_ms(CONNECT_MS);
 
     target.application = "ordeal-sampler";
-    enum status status = pg_connect(&target, deadline_ns, &views->connection, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_connect(&target, deadline_ns, &views->connection, err));
     *views->backend = pg_host_pid(views->session->database.data, PQbackendPID(views->connection));
-    status = pg_query(views->connection, settings, deadline_ns, NULL, err);
-    return status == STATUS_OK ? prepare(views, deadline_ns, err) : status;
+    TRY(pg_query(views->connection, settings, deadline_ns, NULL, err));
+    return prepare(views, deadline_ns, err);
 }
 
 /* Applications choose the names of their sessions and prepared transactions. */
@@ -117,10 +115,8 @@ static enum status put_answer(struct views *views, const char *name, const char 
                               int64_t deadline_ns, struct error *err)
 {
     OWNED_PG_RESULT PGresult *result = NULL;
-    enum status status = pg_query(views->connection, statement, deadline_ns, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pg_query(views->connection, statement, deadline_ns, &result, err));
     if (PQntuples(result) != 1 || PQgetisnull(result, 0, 0))
         return error_set(err, STATUS_INTERNAL, "the %s returned no row", name);
     OWNED_ARENA struct arena *arena = arena_new();

@@ -151,10 +151,8 @@ static enum status open_stream(struct worker *worker, enum sampler_stream which,
         [SAMPLER_NVME] = 16 * 1024};
     const struct session *session = worker->order->session;
     char boot_id[BOOT_ID_SIZE];
-    enum status status = clock_boot_id(boot_id, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(clock_boot_id(boot_id, err));
     const char *path = arena_printf(worker->arena, "%s/%s", session->spool,
                                     sampler_file(worker->arena, worker->order, which));
     const char *intro = arena_printf(
@@ -176,12 +174,10 @@ static enum status open_streams(struct worker *worker, struct error *err)
                                   [SAMPLER_LOGINS] = LOGINS_PATIENCE_MS,
                                   [SAMPLER_REPLICATION] = LOGINS_PATIENCE_MS,
                                   [SAMPLER_NVME] = NVME_HEALTH_MS};
-    enum status status = STATUS_OK;
-
-    for (int i = 0; status == STATUS_OK && i < SAMPLER_STREAMS; i++)
+    for (int i = 0; i < SAMPLER_STREAMS; i++)
         if (has_stream(worker->order, (enum sampler_stream) i))
-            status = open_stream(worker, (enum sampler_stream) i, periods_ms[i], err);
-    return status;
+            TRY(open_stream(worker, (enum sampler_stream) i, periods_ms[i], err));
+    return STATUS_OK;
 }
 
 /* The threads that look at PostgreSQL, which begin later. */
@@ -239,12 +235,10 @@ static enum status open_all(struct worker *worker, struct error *err)
 
     worker->has_database = session->is_database;
     worker->has_processes = session->is_database && worker->order->processes;
-    enum status status = open_streams(worker, err);
-    if (status == STATUS_OK && worker->order->nvme)
-        status = nvme_health_start(&worker->nvme, worker->arena, session,
-                                   &worker->streams[SAMPLER_NVME], err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_streams(worker, err));
+    if (worker->order->nvme)
+        TRY(nvme_health_start(&worker->nvme, worker->arena, session, &worker->streams[SAMPLER_NVME],
+                              err));
     worker->line = (struct line){.data = arena_alloc(worker->arena, LINE_SIZE), .size = LINE_SIZE};
     kernel_open(&worker->kernel, worker->arena);
     if (session->is_database && session->database.cgroup != NULL) {
@@ -357,15 +351,10 @@ static enum status start_threads(struct worker *worker, struct error *err)
 
 static enum status work(struct worker *worker, struct error *err)
 {
-    enum status status = open_all(worker, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_all(worker, err));
     if (mlockall(MCL_CURRENT | MCL_FUTURE) != 0)
         log_line(LOG_WARNING, "could not lock the sampler's memory: %s", strerror(errno));
-    status = start_threads(worker, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(start_threads(worker, err));
     run(worker);
     end(worker);
     return STATUS_OK;

@@ -151,11 +151,9 @@ bool patroni_edit_is_planned(const json_t *changes)
 
 enum status patroni_edit_plan(const json_t *config, json_t *changes, struct error *err)
 {
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(changes); i++)
-        status = plan_one(config, json_array_get(changes, i), err);
-    return status;
+    for (size_t i = 0; i < json_array_size(changes); i++)
+        TRY(plan_one(config, json_array_get(changes, i), err));
+    return STATUS_OK;
 }
 
 /* --- ignore_slots ---------------------------------------------------------------------------- */

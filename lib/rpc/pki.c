@@ -227,18 +227,12 @@ static enum status write_pair(const char *folder, const char *name, const struct
                               X509 *also, struct error *err)
 {
     char path[4096];
-    enum status status = pki_path(path, sizeof path, folder, name, "key", err);
 
-    if (status == STATUS_OK)
-        status = pki_ignore_keys(folder, err);
-    if (status == STATUS_OK)
-        status = write_file(path, &(struct pem){.key = pair->key}, err);
-    if (status == STATUS_OK)
-        status = pki_path(path, sizeof path, folder, name, "crt", err);
-    if (status == STATUS_OK)
-        status =
-            write_file(path, &(struct pem){.certificate = pair->certificate, .also = also}, err);
-    return status;
+    TRY(pki_path(path, sizeof path, folder, name, "key", err));
+    TRY(pki_ignore_keys(folder, err));
+    TRY(write_file(path, &(struct pem){.key = pair->key}, err));
+    TRY(pki_path(path, sizeof path, folder, name, "crt", err));
+    return write_file(path, &(struct pem){.certificate = pair->certificate, .also = also}, err);
 }
 
 static enum status refuse_existing(const char *folder, struct error *err)
@@ -247,9 +241,7 @@ static enum status refuse_existing(const char *folder, struct error *err)
     char path[4096];
 
     for (size_t i = 0; i < 2; i++) {
-        enum status status = pki_path(path, sizeof path, folder, "ca", suffixes[i], err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(pki_path(path, sizeof path, folder, "ca", suffixes[i], err));
         if (access(path, F_OK) == 0) {
             error_set(err, STATUS_EXISTS, "%s already exists", path);
             error_hint(err, "A new CA invalidates all certificates of the old CA. Choose another "
@@ -272,12 +264,9 @@ enum status pki_init(const char *folder, int64_t valid_days, struct error *err)
     wanted.valid_days = valid_days;
     if (mkdir(folder, 0700) != 0 && errno != EEXIST)
         return error_system(err, "could not create directory %s", folder);
-    enum status status = refuse_existing(folder, err);
-    if (status == STATUS_OK)
-        status = make_pair(&wanted, NULL, &ca, err);
-    if (status == STATUS_OK)
-        status = write_pair(folder, "ca", &ca, NULL, err);
-    return status;
+    TRY(refuse_existing(folder, err));
+    TRY(make_pair(&wanted, NULL, &ca, err));
+    return write_pair(folder, "ca", &ca, NULL, err);
 }
 
 static enum status read_ca(const char *folder, struct pair *ret_ca, struct error *err)
@@ -306,12 +295,9 @@ enum status pki_issue(const char *folder, const char *name, enum tls_role role, 
     OWNED_PAIR struct pair ca = {0};
     OWNED_PAIR struct pair leaf = {0};
     char names[NAME_MAX_LENGTH + 8];
-    enum status status = check_name(name, err);
 
-    if (status == STATUS_OK)
-        status = read_ca(folder, &ca, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(check_name(name, err));
+    TRY(read_ca(folder, &ca, err));
     snprintf(names, sizeof names, "DNS:%s", name);
     const struct wanted wanted = {
         .common = name,
@@ -322,10 +308,8 @@ enum status pki_issue(const char *folder, const char *name, enum tls_role role, 
         .constraints = "critical,CA:FALSE",
         .valid_days = valid_days,
     };
-    status = make_pair(&wanted, &ca, &leaf, err);
-    if (status == STATUS_OK)
-        status = write_pair(folder, name, &leaf, NULL, err);
-    return status;
+    TRY(make_pair(&wanted, &ca, &leaf, err));
+    return write_pair(folder, name, &leaf, NULL, err);
 }
 
 /* See the top of this file. */
@@ -350,16 +334,12 @@ enum status pki_issue_server(const char *folder, const char *name, const char *a
     OWNED_PAIR struct pair between = {0};
     OWNED_PAIR struct pair leaf = {0};
     char names[2 * NAME_MAX_LENGTH + 16];
-    enum status status = check_name(name, err);
 
-    if (status == STATUS_OK && strspn(address, "0123456789abcdefABCDEF.:") != strlen(address))
-        status = error_set(err, STATUS_INVALID, "'%s' is not an IP address", address);
-    if (status == STATUS_OK)
-        status = read_ca(folder, &ca, err);
-    if (status == STATUS_OK)
-        status = one_signature_ca(&ca, valid_days, &between, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(check_name(name, err));
+    if (strspn(address, "0123456789abcdefABCDEF.:") != strlen(address))
+        return error_set(err, STATUS_INVALID, "'%s' is not an IP address", address);
+    TRY(read_ca(folder, &ca, err));
+    TRY(one_signature_ca(&ca, valid_days, &between, err));
     snprintf(names, sizeof names, "IP:%.63s,DNS:%s", address, name);
     const struct wanted wanted = {
         .common = name,
@@ -370,10 +350,8 @@ enum status pki_issue_server(const char *folder, const char *name, const char *a
         .constraints = "critical,CA:FALSE",
         .valid_days = valid_days,
     };
-    status = make_pair(&wanted, &between, &leaf, err);
-    if (status == STATUS_OK)
-        status = write_pair(folder, name, &leaf, between.certificate, err);
-    return status;
+    TRY(make_pair(&wanted, &between, &leaf, err));
+    return write_pair(folder, name, &leaf, between.certificate, err);
 }
 
 /* It gets none of its issuer's rights, and may issue no further proxy. */
@@ -417,11 +395,8 @@ enum status pki_issue_proxy(const struct tls_files *files, time_t expires, X509 
 
     if (proxy.certificate == NULL || proxy.key == NULL)
         return tls_error(NULL, 0, err, "could not generate an Ed25519 key");
-    enum status status = pem_read_certificate(files->certificate, &issuer.certificate, err);
-    if (status == STATUS_OK)
-        status = pem_read_key(files->key, &issuer.key, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(pem_read_certificate(files->certificate, &issuer.certificate, err));
+    TRY(pem_read_key(files->key, &issuer.key, err));
     if (!fill_proxy(&proxy, issuer.certificate, expires) || !sign(proxy.certificate, issuer.key))
         return tls_error(NULL, 0, err, "could not create a proxy certificate");
     *ret_issuer = issuer.certificate;
@@ -435,10 +410,8 @@ enum status pki_issue_proxy(const struct tls_files *files, time_t expires, X509 
 enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err)
 {
     OWNED_X509 X509 *certificate = NULL;
-    enum status status = pem_read_certificate(path, &certificate, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pem_read_certificate(path, &certificate, err));
     if (!pem_days_left(certificate, ret_days))
         return tls_error(NULL, 0, err, "could not read the certificate's expiry date");
     return STATUS_OK;
@@ -495,10 +468,8 @@ enum status pki_show(const char *path, struct buffer *text, struct error *err)
 {
     OWNED_X509 X509 *certificate = NULL;
     char unit[64] = "";
-    enum status status = pem_read_certificate(path, &certificate, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(pem_read_certificate(path, &certificate, err));
     BIO *bio = BIO_new(BIO_s_mem());
     if (bio == NULL)
         return tls_error(NULL, 0, err, "could not print the certificate");

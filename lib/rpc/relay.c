@@ -24,10 +24,8 @@ static enum status connect_to(const char *address, int port, int *ret_fd, struct
     OWNED_FD int fd = -1;
     int errnum = ETIMEDOUT;
     socklen_t size = sizeof errnum;
-    enum status status = rpc_dial(address, port, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(rpc_dial(address, port, &fd, err));
     if (poll(&(struct pollfd){.fd = fd, .events = POLLOUT}, 1, CONNECT_MS) > 0)
         getsockopt(fd, SOL_SOCKET, SO_ERROR, &errnum, &size);
     if (errnum != 0)

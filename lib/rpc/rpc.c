@@ -515,10 +515,8 @@ enum status rpc_dial(const char *address, int port, int *ret_fd, struct error *e
 {
     struct sockaddr_storage target = {0};
     socklen_t size = 0;
-    enum status status = parse_address(address, port, &target, &size, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(parse_address(address, port, &target, &size, err));
     OWNED_FD int fd = socket(target.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return error_system(err, "could not create a socket");
@@ -534,10 +532,8 @@ enum status rpc_listen(const char *address, int port, int *ret_fd, struct error 
     struct sockaddr_storage here = {0};
     socklen_t size = 0;
     int yes = 1;
-    enum status status = parse_address(address, port, &here, &size, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(parse_address(address, port, &here, &size, err));
     OWNED_FD int fd = socket(here.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return error_system(err, "could not create a socket");

@@ -163,14 +163,10 @@ static enum status use_files(SSL_CTX *context, const struct tls_files *files, st
     OWNED_PKEY EVP_PKEY *key = NULL;
     OWNED_X509 X509 *ca = NULL;
     OWNED_X509 X509 *certificate = NULL;
-    enum status status = read_key(files->key, &key, err);
 
-    if (status == STATUS_OK)
-        status = pem_read_certificate(files->ca, &ca, err);
-    if (status == STATUS_OK)
-        status = pem_read_certificate(files->certificate, &certificate, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_key(files->key, &key, err));
+    TRY(pem_read_certificate(files->ca, &ca, err));
+    TRY(pem_read_certificate(files->certificate, &certificate, err));
     if (X509_STORE_add_cert(SSL_CTX_get_cert_store(context), ca) != 1 ||
         SSL_CTX_use_certificate(context, certificate) != 1)
         return tls_error(NULL, 0, err, "could not load the certificates");
@@ -190,9 +186,7 @@ enum status tls_context(enum tls_role role, const struct tls_files *files, SSL_C
 
     if (context == NULL || !harden(context, role))
         return tls_error(NULL, 0, err, "could not set up TLS");
-    enum status status = use_files(context, files, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(use_files(context, files, err));
     *ret_context = context;
     context = NULL;
     return STATUS_OK;

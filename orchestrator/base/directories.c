@@ -151,10 +151,8 @@ enum status files_outer_folder(struct arena *arena, const char *wanted, const ch
                                const char **ret_folder, struct error *err)
 {
     const char *path = wanted != NULL ? wanted : default_folder(arena, name);
-    enum status status = make_parents(arena, path, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(make_parents(arena, path, err));
     if (wanted == NULL)
         return make_unique(arena, path, ret_folder, err);
     if (mkdir(path, 0755) != 0 && errno != EEXIST)

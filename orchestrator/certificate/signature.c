@@ -149,11 +149,8 @@ enum status signer_read(struct arena *arena, const char *pem, const char *ca_fil
 
     if (sk_X509_num(certificates) < 1)
         return error_set(err, STATUS_REFUSED, "the signer's certificate cannot be read");
-    enum status status = build_chain(arena, certificates, ca_file, &chain, err);
-    if (status == STATUS_OK)
-        status = check_roles(arena, chain, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(build_chain(arena, certificates, ca_file, &chain, err));
+    TRY(check_roles(arena, chain, err));
     *ret_signer = (struct signer){
         .key = X509_get0_pubkey(sk_X509_value(chain, 0)),
         .pem = pem,

@@ -71,12 +71,9 @@ enum status check_evaluate(const struct check *check, struct analysis *analysis,
 {
     json_t *params =
         json_own(analysis->arena, given.json == NULL ? json_object() : values_json(given));
-    enum status status = parse_texts(check->params, params, err);
-    if (status == STATUS_OK)
-        status = param_complete(check->params, params, err);
-    if (status == STATUS_OK)
-        status = check->evaluate(analysis, (struct values){params}, result, err);
-    return status;
+    TRY(parse_texts(check->params, params, err));
+    TRY(param_complete(check->params, params, err));
+    return check->evaluate(analysis, (struct values){params}, result, err);
 }
 
 void check_conclude(struct check_result *result, enum verdict verdict, const char *format, ...)

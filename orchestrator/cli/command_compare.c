@@ -81,10 +81,7 @@ static enum status load_settings(struct comparing *comparing, const struct engin
     comparing->b = arena_array(comparing->arena, comparing->count, sizeof *comparing->b);
     for (size_t i = 0; i < comparing->count; i++) {
         comparing->b[i] = *b;
-        enum status status =
-            files_settings(comparing->invocation, i, &comparing->b[i].settings, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(files_settings(comparing->invocation, i, &comparing->b[i].settings, err));
     }
     return STATUS_OK;
 }
@@ -325,18 +322,12 @@ static enum status report(struct comparing *comparing, struct error *err)
 
 static enum status compare(struct comparing *comparing, struct error *err)
 {
-    enum status status = load_all(comparing, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(load_all(comparing, err));
     TRY(confirm(comparing, err));
     const char *name = arena_printf(comparing->arena, "compare-%s", comparing->a.scenario->name);
-    status =
-        files_outer_folder(comparing->arena, invocation_option(comparing->invocation, "output"),
-                           name, &comparing->folder, err);
-    if (status != STATUS_OK)
-        return status;
-    status = check_settings(comparing, err);
+    TRY(files_outer_folder(comparing->arena, invocation_option(comparing->invocation, "output"),
+                           name, &comparing->folder, err));
+    enum status status = check_settings(comparing, err);
     if (status != STATUS_OK) {
         rmdir(comparing->folder);
         return status;

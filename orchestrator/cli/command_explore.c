@@ -103,12 +103,10 @@ static enum status deliver(const struct exploration *exploration, bool as_json, 
     exploration_text(exploration, &text);
     if (as_json)
         files_print_json(json);
-    enum status status = as_json ? STATUS_OK : report_print(&text, err);
-    if (status == STATUS_OK)
-        status = report_write_file(exploration->options->directory, "summary.txt", &text, err);
-    return status == STATUS_OK
-               ? json_write_file(exploration_path(exploration, "exploration.json"), json, err)
-               : status;
+    if (!as_json)
+        TRY(report_print(&text, err));
+    TRY(report_write_file(exploration->options->directory, "summary.txt", &text, err));
+    return json_write_file(exploration_path(exploration, "exploration.json"), json, err);
 }
 
 static int run_explore(const struct invocation *invocation)

@@ -143,10 +143,8 @@ static enum status describe(const struct fault *fault, struct error *err)
 {
     OWNED_BUFFER struct buffer help = BUFFER(TEXT_MAX);
     OWNED_BUFFER struct buffer example = BUFFER(TEXT_MAX);
-    enum status status = fault_example_command(fault, EXAMPLE_DOCUMENTED, &example, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(fault_example_command(fault, EXAMPLE_DOCUMENTED, &example, err));
     printf("%s: %s\n\n", fault->name, fault->summary);
     print_line("run by", fault->executor == EXECUTE_POWER ? "the power agent"
                                                           : "the agent of the target node");
@@ -205,9 +203,7 @@ static enum status show(const struct invocation *invocation, struct error *err)
         list_as_text();
         return STATUS_OK;
     }
-    enum status status = find(invocation_argument(invocation, 0), &fault, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(find(invocation_argument(invocation, 0), &fault, err));
     return json ? print_json(to_json(fault), err) : describe(fault, err);
 }
 

@@ -63,12 +63,10 @@ static enum status load_spec(struct arena *arena, const struct invocation *invoc
     const struct lab_choice choice = {.name = invocation_option(invocation, "name"),
                                       .manager = manager};
     const char *file = NULL;
-    enum status status = find_file(arena, invocation_option(invocation, "topology"), &file, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(find_file(arena, invocation_option(invocation, "topology"), &file, err));
     struct yaml_errors errors = {.arena = arena, .file = file};
-    status = lab_spec_load(arena, file, choice, ret_spec, &errors, err);
+    enum status status = lab_spec_load(arena, file, choice, ret_spec, &errors, err);
     files_complain(&errors);
     return status;
 }
@@ -86,10 +84,9 @@ static enum status find_lab(struct arena *arena, const struct invocation *invoca
     }
     if (invocation_option(invocation, "topology") == NULL)
         return lab_find_name(arena, only_up, ret_name, err);
-    enum status status = load_spec(arena, invocation, NULL, &spec, err);
-    if (status == STATUS_OK)
-        *ret_name = spec->name;
-    return status;
+    TRY(load_spec(arena, invocation, NULL, &spec, err));
+    *ret_name = spec->name;
+    return STATUS_OK;
 }
 
 /* ---- up, down ---- */

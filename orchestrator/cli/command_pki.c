@@ -14,11 +14,9 @@ enum { DAYS_MAX = 36500, TEXT_MAX = 16 * 1024 };
 static enum status issue_one(const char *folder, const char *name, enum tls_role role, int64_t days,
                              struct error *err)
 {
-    enum status status = pki_issue(folder, name, role, days, err);
-
-    if (status == STATUS_OK)
-        printf("%s/%s.crt\n%s/%s.key\n", folder, name, folder, name);
-    return status;
+    TRY(pki_issue(folder, name, role, days, err));
+    printf("%s/%s.crt\n%s/%s.key\n", folder, name, folder, name);
+    return STATUS_OK;
 }
 
 /* Of the orchestrator and of every node. */

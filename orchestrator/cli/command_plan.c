@@ -88,16 +88,12 @@ static enum status plan(struct arena *arena, const struct invocation *invocation
     struct cluster *cluster = NULL;
     struct ha_state state = {0};
     uint64_t seed = 0;
-    enum status status = access_topology(arena, invocation, NULL, &topology, err);
 
-    if (status == STATUS_OK)
-        status = files_scenario(arena, invocation_argument(invocation, 0), topology, &file, err);
-    if (status == STATUS_OK)
-        status = files_connect(arena, topology, "plan", true, &cluster, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(access_topology(arena, invocation, NULL, &topology, err));
+    TRY(files_scenario(arena, invocation_argument(invocation, 0), topology, &file, err));
+    TRY(files_connect(arena, topology, "plan", true, &cluster, err));
     struct ha ha = {.driver = ha_of(topology, false), .cluster = cluster, .topology = topology};
-    status = ha_ask(&ha, arena, &state, err);
+    enum status status = ha_ask(&ha, arena, &state, err);
     if (status == STATUS_OK && topology->url == NULL)
         print_cluster(topology, &state);
     if (status == STATUS_OK)

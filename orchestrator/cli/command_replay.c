@@ -25,11 +25,9 @@ static enum status ask_roles(struct replaying *replaying, struct error *err)
     const struct topology *topology = replaying->replay.topology;
     struct cluster *cluster = NULL;
     struct ha_state state = {0};
-    enum status status = files_connect(replaying->arena, topology, "replay", true, &cluster, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = files_members(replaying->arena, topology, cluster, &state, err);
+    TRY(files_connect(replaying->arena, topology, "replay", true, &cluster, err));
+    enum status status = files_members(replaying->arena, topology, cluster, &state, err);
     if (status == STATUS_OK)
         status = replay_place(&replaying->replay, &state,
                               invocation_flag(replaying->invocation, "follow-roles"), err);
@@ -109,10 +107,9 @@ static enum status run_pinned(struct replaying *replaying, int *ret_exit_code, s
     struct engine_result result = {0};
 
     fprintf(stderr, "run directory %s\n", replaying->folder);
-    enum status status = engine_run(&options, &result, err);
-    if (status == STATUS_OK)
-        *ret_exit_code = result.exit_code;
-    return status;
+    TRY(engine_run(&options, &result, err));
+    *ret_exit_code = result.exit_code;
+    return STATUS_OK;
 }
 
 static enum status replay_any(struct replaying *replaying, int *ret_exit_code, struct error *err)

@@ -47,10 +47,9 @@ static enum status run_single(struct running *running, const struct scenario *sc
     TRY(files_run_folder(running->arena, invocation_option(running->invocation, "output"),
                          scenario->name, &options.folder, err));
     fprintf(stderr, "run directory %s\n", options.folder);
-    enum status status = engine_run(&options, &result, err);
-    if (status == STATUS_OK)
-        *ret_exit_code = result.exit_code;
-    return status;
+    TRY(engine_run(&options, &result, err));
+    *ret_exit_code = result.exit_code;
+    return STATUS_OK;
 }
 
 /* ---- several ---- */

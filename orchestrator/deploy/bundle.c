@@ -185,12 +185,10 @@ enum status bundle_collect(struct arena *arena, const struct topology *topology,
 {
     struct bundle bundle = {0};
     char own[PATH_MAX];
-    enum status status = own_program_beside(own, sizeof own, ".", err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(own_program_beside(own, sizeof own, ".", err));
     directory = path_resolved(arena, directory != NULL ? directory : own);
-    status = add_programs(arena, topology, directory, &bundle.files, err);
+    enum status status = add_programs(arena, topology, directory, &bundle.files, err);
     if (status != STATUS_OK) {
         error_hint(err, "Install the agent on this host too, or name its directory with --agent.");
         return status;

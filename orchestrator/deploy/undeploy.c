@@ -77,9 +77,7 @@ static enum status apply(const struct removal *removal, struct error *err)
     run_where_deployed(removal, SERVICE_COMMAND(site->arena, "remove"),
                        "could not remove the agent's service");
     fputs("cleaning up PostgreSQL\n", stderr);
-    enum status status = database_undeploy(site, removal->database, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(database_undeploy(site, removal->database, err));
     fputs("removing files\n", stderr);
     run_where_deployed(removal, NODE_COMMAND(site->arena, "remove"),
                        "could not remove the agent's files");
@@ -132,21 +130,17 @@ enum status undeploy(struct arena *arena, const struct topology *topology, bool 
                      bool *ret_has_leftovers, struct error *err)
 {
     struct removal removal = {0};
-    enum status status = site_open(arena, topology, &removal.site, err);
 
-    if (status == STATUS_OK)
-        status = inspect(&removal, err);
-    if (status == STATUS_OK)
-        status = plan(&removal, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(site_open(arena, topology, &removal.site, err));
+    TRY(inspect(&removal, err));
+    TRY(plan(&removal, err));
     report_copies(removal.site);
     if (removal.changes.count == 0) {
         puts("nothing is deployed");
         return STATUS_OK;
     }
     changes_print(&removal.changes);
-    status = consent_ask("Undeploy?", yes, err);
+    enum status status = consent_ask("Undeploy?", yes, err);
     if (status == STATUS_OK && !yes) /* a run may have started in the meantime */
         status = inspect(&removal, err);
     if (status != STATUS_OK)

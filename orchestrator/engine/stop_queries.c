@@ -83,10 +83,8 @@ static enum status check_query(struct engine *engine, const struct prometheus_qu
                                struct error *err)
 {
     struct prometheus_request request = {0};
-    enum status status = ask_prometheus(engine, query, &request, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(ask_prometheus(engine, query, &request, err));
     if (request.error.code != STATUS_OK)
         preflight_refuse(engine, "prometheus", NULL,
                          request.error.hint[0] != '\0' ? request.error.hint : NULL,

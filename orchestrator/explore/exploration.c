@@ -203,10 +203,8 @@ static enum status make_catalog(struct exploration *self, struct error *err)
                                                         options->session, options->run.production),
                                          options->faults);
     struct cluster *cluster = NULL;
-    enum status status = options->connect(options, &cluster, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(options->connect(options, &cluster, err));
     catalog_ask_policies(self->arena, catalog, cluster);
     cluster_free(cluster);
     self->catalog = catalog;
@@ -222,10 +220,8 @@ enum status exploration_run(const struct exploration_options *options, struct ex
         .options = options,
         .checks = schedule_checks(options->arena, options->run.topology, options->beyond_quorum),
         .began_ns = clock_boot_ns()};
-    enum status status = make_catalog(self, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(make_catalog(self, err));
     if (mkdir(exploration_path(self, "scenarios"), 0755) != 0)
         return error_system(err, "could not create %s", exploration_path(self, "scenarios"));
     engine_block_signals(); /* between runs a signal waits, so that it ends nothing half-way */

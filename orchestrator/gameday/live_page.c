@@ -40,10 +40,8 @@ static enum status write_page(const char *folder, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer html = BUFFER(REPORT_BYTES);
     struct result *result = NULL;
-    enum status status = result_so_far(arena, folder, &result, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(result_so_far(arena, folder, &result, err));
     report_html.render(result, false, &html);
     return replace_page(arena, folder, &html, err);
 }

@@ -244,11 +244,8 @@ enum status part_run(struct arena *arena, const struct engine_options *options, 
     struct engine_options own = *options;
     struct taking taking = {arena, part};
     int64_t began_ns = clock_boot_ns();
-    enum status status =
-        files_run_folder(arena, folder, options->scenario->name, &part->folder, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(files_run_folder(arena, folder, options->scenario->name, &part->folder, err));
     part->name = options->scenario->name;
     part->verdict = "unknown";
     part->reason = "the run could not be evaluated";
@@ -256,7 +253,7 @@ enum status part_run(struct arena *arena, const struct engine_options *options, 
     own.quiet = true;
     own.take_result = take_result;
     own.argument = &taking;
-    status = engine_run(&own, ret_result, err);
+    enum status status = engine_run(&own, ret_result, err);
     part->exit_code = ret_result->exit_code;
     part->interrupted = ret_result->interrupted;
     part->seconds = (double) (clock_boot_ns() - began_ns) / NS_PER_SECOND;

@@ -47,13 +47,10 @@ static enum status start_helper(struct prometheus_request *request,
     if (input < 0 || output < 0 || json_dumpfd(json, input, JSON_COMPACT) != 0 ||
         lseek(input, 0, SEEK_SET) != 0)
         return error_system(err, "could not prepare the request");
-    enum status status = own_program_beside(program, sizeof program, "ordeal-http", err);
-    if (status == STATUS_OK)
-        status =
-            process_start_on(&spec, (const int[]){input, output, output}, &request->helper, err);
-    if (status == STATUS_OK)
-        request->output = take_fd(&output);
-    return status;
+    TRY(own_program_beside(program, sizeof program, "ordeal-http", err));
+    TRY(process_start_on(&spec, (const int[]){input, output, output}, &request->helper, err));
+    request->output = take_fd(&output);
+    return STATUS_OK;
 }
 
 /* ---- the answer ---- */

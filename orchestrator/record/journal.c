@@ -331,9 +331,7 @@ static enum status copy_amended(const char *path, int fd, const char *member, co
 
     if (length <= 0)
         return error_system(err, "could not read %s", path);
-    enum status status = json_parse_text(line, (size_t) length, &start, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_parse_text(line, (size_t) length, &start, err));
     json_object_set_new(start, member, json_deep_copy(value));
     bool written = json_dumpfd(start, fd, JSON_COMPACT | JSON_REAL_PRECISION(12)) == 0 &&
                    write(fd, "\n", 1) == 1;
@@ -352,12 +350,9 @@ enum status journal_amend_start(struct journal *journal, const char *folder, con
     const char *next = arena_printf(arena, "%s.new", path);
     OWNED_FD int directory = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int fd = -1;
-    enum status status =
-        open_file(folder, "journal.ndjson.new", O_WRONLY | O_CREAT | O_EXCL, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status = copy_amended(path, fd, member, value, err);
+    TRY(open_file(folder, "journal.ndjson.new", O_WRONLY | O_CREAT | O_EXCL, &fd, err));
+    enum status status = copy_amended(path, fd, member, value, err);
     if (status == STATUS_OK && rename(next, path) != 0)
         status = error_system(err, "could not rename %s", next);
     if (status != STATUS_OK) {

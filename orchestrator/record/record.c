@@ -15,9 +15,7 @@ enum status record_load_journal(struct arena *arena, const char *folder, struct 
 
     record->arena = arena;
     record->folder = arena_strdup(arena, folder);
-    enum status status = record_read_journal(record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(record_read_journal(record, err));
     const struct event_load_start *load = RECORD_LAST(record, load_start);
     record->client = load == NULL ? NULL : load->node;
     record_index_clocks(record);
@@ -29,14 +27,10 @@ enum status record_load(struct arena *arena, const char *folder, struct record *
                         struct error *err)
 {
     struct record *record = NULL;
-    enum status status = record_load_journal(arena, folder, &record, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(record_load_journal(arena, folder, &record, err));
     record_check_structure(record);
-    status = record_open_ledgers(record, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(record_open_ledgers(record, err));
     record_check_ledgers(record);
     record_read_present_sets(record);
     *ret_record = record;

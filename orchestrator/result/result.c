@@ -295,10 +295,8 @@ enum status result_so_far(struct arena *arena, const char *folder, struct result
                           struct error *err)
 {
     struct record *record = NULL;
-    enum status status = record_load_journal(arena, folder, &record, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(record_load_journal(arena, folder, &record, err));
     struct result *result = *ret_result = result_of(record);
     list_omissions(result);
     result_list_events(result);

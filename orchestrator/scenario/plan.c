@@ -48,9 +48,7 @@ static enum status start_of(struct planning *planning, size_t index, int64_t *re
         *ret_start_ms = step->offset_ms;
         return STATUS_OK;
     }
-    enum status status = span_of(planning, other, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(span_of(planning, other, err));
     if (step->timing == STEP_AT_STEP)
         *ret_start_ms = planning->spans[other].start_ms + step->offset_ms;
     else
@@ -69,9 +67,7 @@ static enum status span_of(struct planning *planning, size_t index, struct error
         return error_set(err, STATUS_INVALID, "step %s waits for itself through other steps",
                          step->name);
     planning->marks[index] = MARK_OPEN;
-    enum status status = start_of(planning, index, &span->start_ms, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(start_of(planning, index, &span->start_ms, err));
     span->end_ms = span->start_ms + length_ms(step);
     planning->marks[index] = MARK_DONE;
     return STATUS_OK;

@@ -199,10 +199,8 @@ static void read_integrity(const json_t *integrity, json_t *complaints)
 static enum status read_verify(const char *text, json_t *complaints, struct error *err)
 {
     OWNED_JSON json_t *answer = NULL;
-    enum status status = json_parse_text(text, strlen(text), &answer, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_parse_text(text, strlen(text), &answer, err));
     const json_t *timeline = json_object_get(answer, "timeline");
     const json_t *found = json_object_get(timeline, "details");
     read_integrity(json_object_get(answer, "integrity"), complaints);

@@ -410,12 +410,10 @@ static enum status dial_inside(const struct link *link, int *ret_fd, struct erro
         *err = link->unresolved;
         return err->code;
     }
-    enum status status = cluster_enter_network(link->cluster, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(cluster_enter_network(link->cluster, err));
     int port = link->cluster->child.port;
-    status = rpc_dial(link->resolved->address, port != 0 ? port : (int) link->node->agent_port,
-                      ret_fd, err);
+    enum status status = rpc_dial(link->resolved->address,
+                                  port != 0 ? port : (int) link->node->agent_port, ret_fd, err);
     enum status left = cluster_leave_network(link->cluster, err);
     if (left != STATUS_OK && status == STATUS_OK)
         close(*ret_fd);
@@ -514,16 +512,12 @@ static enum status open_all(struct cluster *cluster, struct error *err)
         files = cluster->child.files;
     }
     cluster->digest_key = keyed_hash_key(cluster->arena, files.key);
-    enum status status = open_namespaces(cluster, err);
-    if (status == STATUS_OK)
-        status = tls_context(TLS_ORCHESTRATOR, &files, &cluster->tls, err);
-    if (status == STATUS_OK)
-        status = loop_new(&cluster->loop, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(open_namespaces(cluster, err));
+    TRY(tls_context(TLS_ORCHESTRATOR, &files, &cluster->tls, err));
+    TRY(loop_new(&cluster->loop, err));
     make_links(cluster);
-    status = cluster_resolve(cluster, err);
-    return status == STATUS_OK ? tunnels_open(cluster, err) : status;
+    TRY(cluster_resolve(cluster, err));
+    return tunnels_open(cluster, err);
 }
 
 static void release(struct cluster *cluster)

@@ -48,9 +48,7 @@ static enum status prefer_answering(struct cluster *cluster, struct host_lookup 
     size_t count = list_probes(cluster, lookups, probes);
     if (count == 0 || cluster_is_via(cluster, "ssh"))
         return STATUS_OK;
-    enum status status = cluster_enter_network(cluster, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(cluster_enter_network(cluster, err));
     /* on a host without IPv6 that family cannot be probed, and the lookup's order stands */
     bool probed = tcp_probe_all(probes, count, PROBE_MS, &ignored) == STATUS_OK;
     for (size_t i = 0; probed && i < cluster->count; i++)
@@ -134,9 +132,7 @@ enum status cluster_resolve(struct cluster *cluster, struct error *err)
         lookups[i].host =
             i < cluster->count ? given->nodes[i].address : given->ha.dcs[i - cluster->count];
     host_lookup_all(cluster->arena, lookups, count, deadline_in_ms(LOOKUP_MS));
-    enum status status = prefer_answering(cluster, lookups, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(prefer_answering(cluster, lookups, err));
     cluster->resolved = *given;
     cluster->resolved.nodes = nodes;
     for (size_t i = 0; i < cluster->count; i++) {

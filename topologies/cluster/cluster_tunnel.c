@@ -232,11 +232,9 @@ static void on_output(void *argument, short events)
 static enum status start_inside(struct tunnel *tunnel, struct error *err)
 {
     const struct cluster *cluster = tunnel->link->cluster;
-    enum status status = cluster_enter_network(cluster, err);
 
-    if (status != STATUS_OK)
-        return status;
-    status =
+    TRY(cluster_enter_network(cluster, err));
+    enum status status =
         ssh_start(cluster->ssh, tunnel->link->node->ssh, tunnel->command, &tunnel->stream, err);
     tunnel->open = status == STATUS_OK;
     enum status left = cluster_leave_network(cluster, err);
@@ -426,10 +424,7 @@ bool cluster_is_via(const struct cluster *cluster, const char *word)
 static enum status probe_ports(const struct cluster *cluster, struct tcp_probe *probes,
                                size_t count, struct error *err)
 {
-    enum status status = cluster_enter_network(cluster, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(cluster_enter_network(cluster, err));
     if (tcp_probe_all(probes, count, PROBE_MS, NULL) != STATUS_OK)
         memset(probes, 0, count * sizeof *probes);
     return cluster_leave_network(cluster, err);

@@ -583,10 +583,8 @@ enum status topology_load(struct arena *arena, const char *path, struct topology
 {
     size_t before = errors->count;
     struct yaml_node *root;
-    enum status status = yaml_load(arena, path, &root, errors, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(yaml_load(arena, path, &root, errors, err));
     struct topology *topology = topology_read(arena, path, root, errors);
     if (topology == NULL)
         return error_set(err, STATUS_INVALID, "%s is not valid: %zu error%s", path,

@@ -167,11 +167,8 @@ static enum status parse_group(struct scanner *scanner, struct quorum_set *set)
 {
     if (!looks_at(scanner, '('))
         return refuse(scanner, scanner->token.column, "\"(\" is expected");
-    enum status status = scan(scanner);
-    if (status == STATUS_OK)
-        status = parse_list(scanner, set);
-    if (status != STATUS_OK)
-        return status;
+    TRY(scan(scanner));
+    TRY(parse_list(scanner, set));
     if (!looks_at(scanner, ')'))
         return refuse(scanner, scanner->token.column, "\",\" or \")\" is expected");
     return scan(scanner);
@@ -183,10 +180,9 @@ static enum status parse_counted(struct scanner *scanner, struct quorum_set *set
 
     if (number.kind != TOKEN_NUMBER)
         return refuse(scanner, number.column, "the number of standbys is expected");
-    enum status status = parse_count(scanner, number.text, number.column, &set->k);
-    if (status == STATUS_OK)
-        status = scan(scanner);
-    return status == STATUS_OK ? parse_group(scanner, set) : status;
+    TRY(parse_count(scanner, number.text, number.column, &set->k));
+    TRY(scan(scanner));
+    return parse_group(scanner, set);
 }
 
 /*
@@ -198,9 +194,7 @@ static enum status parse_number_or_list(struct scanner *scanner, struct quorum_s
     struct scanner ahead = *scanner;
 
     set->method = QUORUM_FIRST;
-    enum status status = scan(&ahead);
-    if (status != STATUS_OK)
-        return status;
+    TRY(scan(&ahead));
     if (scanner->token.kind == TOKEN_NUMBER && looks_at(&ahead, '('))
         return parse_counted(scanner, set);
     set->k = 1;
@@ -231,9 +225,7 @@ enum status quorum_parse(struct arena *arena, const char *setting, struct quorum
 
     if (setting != NULL && setting[0] != '\0') {
         struct scanner scanner = {.arena = arena, .setting = setting, .at = setting, .err = err};
-        enum status status = parse_setting(&scanner, &set);
-        if (status != STATUS_OK)
-            return status;
+        TRY(parse_setting(&scanner, &set));
         if (scanner.token.kind != TOKEN_END)
             return refuse(&scanner, scanner.token.column, "unexpected text after the list");
     }

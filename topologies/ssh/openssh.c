@@ -116,10 +116,8 @@ static enum status find_user_config(struct ssh_client *client, struct error *err
 enum status openssh_configure(struct ssh_client *client, struct error *err)
 {
     OWNED_BUFFER struct buffer text = BUFFER(CONFIG_MAX);
-    enum status status = find_user_config(client, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(find_user_config(client, err));
     buffer_printf(&text, "%sBatchMode %s\n", required, client->helper != NULL ? "no" : "yes");
     put_files(&text, "IdentityFile", client->options.key, NULL);
     put_files(&text, "UserKnownHostsFile", client->options.known_hosts, NULL);

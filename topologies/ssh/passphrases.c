@@ -40,11 +40,10 @@ static enum status create(struct error *err)
 
 enum status passphrases_open(const char **ret_path, struct error *err)
 {
-    enum status status = store.file != NULL ? STATUS_OK : create(err);
-
-    if (status == STATUS_OK)
-        *ret_path = store.file->path;
-    return status;
+    if (store.file == NULL)
+        TRY(create(err));
+    *ret_path = store.file->path;
+    return STATUS_OK;
 }
 
 size_t passphrases_count(void)

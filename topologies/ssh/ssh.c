@@ -67,13 +67,11 @@ static enum status check_jump(struct arena *arena, const char *jump, struct erro
 static enum status check_options(struct arena *arena, const struct topology_ssh *options,
                                  struct error *err)
 {
-    enum status status = check_file("SSH key", options->key, err);
-
-    if (status == STATUS_OK)
-        status = check_file("known hosts file", options->known_hosts, err);
-    if (status == STATUS_OK && options->user != NULL && !ssh_user_is_valid(options->user))
-        status = error_set(err, STATUS_INVALID, "invalid SSH user name \"%s\"", options->user);
-    return status == STATUS_OK ? check_jump(arena, options->jump, err) : status;
+    TRY(check_file("SSH key", options->key, err));
+    TRY(check_file("known hosts file", options->known_hosts, err));
+    if (options->user != NULL && !ssh_user_is_valid(options->user))
+        return error_set(err, STATUS_INVALID, "invalid SSH user name \"%s\"", options->user);
+    return check_jump(arena, options->jump, err);
 }
 
 /* Finds out whether ordeal-ssh runs. Returns the key that every login will have to decrypt. */
@@ -104,19 +102,14 @@ enum status ssh_client_new(struct arena *arena, const struct topology_ssh *optio
                            struct ssh_client **ret_client, struct error *err)
 {
     struct ssh_client *client = arena_alloc(arena, sizeof *client);
-    enum status status = check_options(arena, options, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(check_options(arena, options, err));
     secret_take_environment();
     *client = (struct ssh_client){.arena = arena, .options = *options};
     arena_adopt(arena, client, forget_password);
     const char *locked_key = probe_helper(client);
-    status = openssh_configure(client, err);
-    if (status == STATUS_OK)
-        status = passphrases_open(&client->passphrases, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(openssh_configure(client, err));
+    TRY(passphrases_open(&client->passphrases, err));
     /* A configuration file may name other keys than the default ones. */
     if (locked_key != NULL && (options->key != NULL || client->user_config == NULL))
         passphrases_ask(locked_key);
@@ -232,15 +225,13 @@ enum status ssh_start(struct ssh_client *client, const char *destination, const 
     struct ssh_stream stream = {.fd = -1, .errors_fd = -1, .process.pidfd = -1, .client = client};
     struct arguments arguments = {0};
     struct ssh_destination to;
-    enum status status = ssh_destination_parse(arena, destination, &to, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(ssh_destination_parse(arena, destination, &to, err));
     stream.passphrase_count = passphrases_count();
     snprintf(stream.destination, sizeof stream.destination, "%s", destination);
     build_arguments(arena, client, &to, &arguments);
     add(&arguments, command);
-    status = open_stream(arena, &stream, arguments.items, err);
+    enum status status = open_stream(arena, &stream, arguments.items, err);
     if (status == STATUS_OK)
         *ret_stream = stream;
     else

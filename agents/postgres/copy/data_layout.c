@@ -188,10 +188,9 @@ static enum status read_with(struct arena *arena, const struct session *session,
                                    .files = section(arena, record, "files"),
                                    .mounts = section(arena, record, "mounts"),
                                    .obstacles = json_own(arena, json_array())};
-    enum status status = acting_begin(session, &acting, err);
-    if (status == STATUS_OK)
-        read_disk(layout);
-    return status;
+    TRY(acting_begin(session, &acting, err));
+    read_disk(layout);
+    return STATUS_OK;
 }
 
 enum status data_layout_read(struct arena *arena, const struct session *session,
@@ -273,10 +272,7 @@ enum status data_layout_survey(struct arena *arena, const struct session *sessio
                                const json_t *named, struct data_layout *ret_layout,
                                struct error *err)
 {
-    enum status status = read_with(arena, session, NULL, ret_layout, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_with(arena, session, NULL, ret_layout, err));
     for (size_t i = 0; i < json_array_size(named); i++)
         add_named(ret_layout, json_string_value(json_array_get(named, i)));
     ret_layout->outside = json_own(arena, survey_volumes(ret_layout));
@@ -337,14 +333,12 @@ enum status data_layout_prepare(const struct data_layout *layout, struct error *
 
 enum status data_layout_relink(const struct data_layout *layout, struct error *err)
 {
-    enum status status = STATUS_OK;
     const char *name;
     json_t *link;
 
     json_object_foreach(layout->links, name, link)
     {
-        if (status == STATUS_OK)
-            status = tree_set_link(path_of(layout, name), json_text(link, "text", ""), err);
+        TRY(tree_set_link(path_of(layout, name), json_text(link, "text", ""), err));
     }
-    return status;
+    return STATUS_OK;
 }

@@ -35,10 +35,8 @@ static const char *saved_path(const struct data_layout *layout, const char *name
 static enum status save_one(const struct data_layout *layout, const char *name, struct error *err)
 {
     OWNED_ACTING struct acting acting = {0};
-    enum status status = acting_begin(layout->session, &acting, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(acting_begin(layout->session, &acting, err));
     OWNED_FD int fd = open(tree_path(layout->arena, layout->data, name), O_RDONLY | O_CLOEXEC);
     acting_end(&acting);
     return fd >= 0 ? tree_write(fd, saved_path(layout, name), err) : STATUS_OK;
@@ -46,16 +44,14 @@ static enum status save_one(const struct data_layout *layout, const char *name, 
 
 enum status own_files_save(const struct data_layout *layout, struct error *err)
 {
-    enum status status = STATUS_OK;
     const char *name;
     json_t *value;
 
     json_object_foreach(layout->files, name, value)
     {
-        if (status == STATUS_OK)
-            status = save_one(layout, name, err);
+        TRY(save_one(layout, name, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 static enum status keep_saved(const struct data_layout *layout, const char *name, const char *to,
@@ -67,25 +63,22 @@ static enum status keep_saved(const struct data_layout *layout, const char *name
 
     if (fd < 0)
         return STATUS_OK;
-    enum status status = acting_begin(layout->session, &acting, err);
-    if (status == STATUS_OK)
-        status = tree_create(tree_parent(layout->arena, copy), err);
-    return status == STATUS_OK ? tree_write(fd, copy, err) : status;
+    TRY(acting_begin(layout->session, &acting, err));
+    TRY(tree_create(tree_parent(layout->arena, copy), err));
+    return tree_write(fd, copy, err);
 }
 
 static enum status keep_all_saved(const struct data_layout *layout, const char *to,
                                   struct error *err)
 {
-    enum status status = STATUS_OK;
     const char *name;
     json_t *value;
 
     json_object_foreach(layout->files, name, value)
     {
-        if (status == STATUS_OK)
-            status = keep_saved(layout, name, to, err);
+        TRY(keep_saved(layout, name, to, err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 static enum status copy_named(const struct data_layout *layout, json_t *names, const char *to,

@@ -123,16 +123,14 @@ static enum status adopt_tablespace(const struct work *work, const char *oid, co
 
 static enum status adopt_tablespaces(const struct work *work, struct error *err)
 {
-    enum status status = STATUS_OK;
     const char *oid;
     json_t *tablespace;
 
     json_object_foreach(source_tablespaces(work), oid, tablespace)
     {
-        if (status == STATUS_OK)
-            status = adopt_tablespace(work, oid, json_text(tablespace, "location", ""), err);
+        TRY(adopt_tablespace(work, oid, json_text(tablespace, "location", ""), err));
     }
-    return status;
+    return STATUS_OK;
 }
 
 static void add_part(struct work *work, struct part part)
@@ -224,11 +222,9 @@ static json_t *old_data(const struct work *work, const struct part *part)
 static enum status remove_old(const struct work *work, const struct part *part, struct error *err)
 {
     const json_t *paths = old_data(work, part);
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; status == STATUS_OK && i < json_array_size(paths); i++)
-        status = tree_remove(json_string_value(json_array_get(paths, i)), err);
-    return status;
+    for (size_t i = 0; i < json_array_size(paths); i++)
+        TRY(tree_remove(json_string_value(json_array_get(paths, i)), err));
+    return STATUS_OK;
 }
 
 static enum status give_up_old(const struct work *work, struct error *err)

@@ -422,15 +422,11 @@ enum status logins_confirm(struct database_plan *plan, bool agreed, struct error
 {
     for (int round = 0; try_logins(plan, round < CORRECTIONS_MAX); round++) {
         correct_poolers(plan);
-        enum status status = certificate_guard(plan, err);
 
-        if (status == STATUS_OK)
-            status = consent_ask(json_equal(plan->rules, plan->earlier_rules)
-                                     ? "Make these changes?"
-                                     : "Change the pg_hba rules?",
-                                 agreed || round > 0, err);
-        if (status != STATUS_OK)
-            return status;
+        TRY(certificate_guard(plan, err));
+        TRY(consent_ask(json_equal(plan->rules, plan->earlier_rules) ? "Make these changes?"
+                                                                     : "Change the pg_hba rules?",
+                        agreed || round > 0, err));
         hba_locate(plan);
         hba_apply(plan);
         poolers_apply(plan);

@@ -197,12 +197,9 @@ enum status s3_read_config(struct arena *arena, const struct archiver *archiver,
                          "%s gets its storage settings from its environment, and Ordeal reads them "
                          "only from archive.config",
                          archiver->name);
-    enum status status = archiver->read_settings != NULL
-                             ? archiver->read_settings(path, settings, err)
-                             : read_ini(names, path, settings, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(archiver->read_settings != NULL ? archiver->read_settings(path, settings, err)
+                                        : read_ini(names, path, settings, err));
     if (*setting(settings, names->bucket) == '\0')
         return error_set(err, STATUS_UNSUPPORTED, "%s does not set %s", path, names->bucket);
     if (*setting(settings, names->customer_key) != '\0')

@@ -240,12 +240,10 @@ static enum status manual_begin(struct ha *ha, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
-    enum status status = ask_for_primary(ha, arena, &state, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(ask_for_primary(ha, arena, &state, err));
     struct runbook *runbook = new_runbook(ha, &state);
-    status = start(runbook, &state, err);
+    enum status status = start(runbook, &state, err);
     if (status != STATUS_OK) {
         free_runbook(runbook);
         return error_context(err, "built-in failover (ha: manual)");
@@ -258,12 +256,10 @@ static enum status manual_resume(struct ha *ha, const json_t *saved, struct erro
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct ha_state state;
-    enum status status = ha_ask(ha, arena, &state, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(ha_ask(ha, arena, &state, err));
     struct runbook *runbook = new_runbook(ha, &state);
-    status = runbook_recall(runbook, &state, saved, err);
+    enum status status = runbook_recall(runbook, &state, saved, err);
     if (status != STATUS_OK) {
         free_runbook(runbook);
         return status;

@@ -72,11 +72,8 @@ enum status runbook_close_endpoint(struct runbook *runbook, struct error *err)
 enum status runbook_open_endpoint(struct runbook *runbook, const struct topology_node *node,
                                   struct error *err)
 {
-    if (runbook->ha->topology->endpoint.managed) {
-        enum status status = route(runbook, node, err);
-        if (status != STATUS_OK)
-            return status;
-    }
+    if (runbook->ha->topology->endpoint.managed)
+        TRY(route(runbook, node, err));
     runbook->routed = node;
     runbook->opened_ns = clock_boot_ns();
     return STATUS_OK;

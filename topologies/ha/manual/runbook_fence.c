@@ -197,10 +197,8 @@ enum status runbook_fence_and_report(struct runbook *runbook, const struct topol
                                      struct error *err)
 {
     runbook_note(runbook);
-    enum status status = runbook_fence(runbook, node, ret_fencing, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(runbook_fence(runbook, node, ret_fencing, err));
     runbook_report_once(
         runbook,
         HA_EVENT_OF(fence, node->name, .path = ret_fencing->path, .fenced = ret_fencing->fenced),

@@ -178,10 +178,8 @@ static enum status fresh_boot_id(struct error *err)
 {
     static const char *const own = "/run/ordeal/boot_id", *const shown =
                                                               "/proc/sys/kernel/random/boot_id";
-    enum status status = copy_line("/proc/sys/kernel/random/uuid", own, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(copy_line("/proc/sys/kernel/random/uuid", own, err));
     if (mount(own, shown, NULL, MS_BIND, NULL) < 0 ||
         mount(NULL, shown, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY, NULL) < 0)
         return error_system(err, "could not bind-mount the node's boot ID");
@@ -212,10 +210,7 @@ static void mount_or_go_on(int *device, const char *path, const char *where)
 
 static enum status mount_volumes(struct held *held, struct error *err)
 {
-    enum status status = volume_mount(held->system_device, NODE_SYSTEM, err);
-
-    if (status != STATUS_OK)
-        return status;
+    TRY(volume_mount(held->system_device, NODE_SYSTEM, err));
     mount_or_go_on(&held->data, held->data_device, NODE_DATA);
     mount_or_go_on(&held->wal, held->wal_device, NODE_WAL);
     return STATUS_OK;
@@ -223,23 +218,14 @@ static enum status mount_volumes(struct held *held, struct error *err)
 
 static enum status mount_held(struct held *held, struct error *err)
 {
-    enum status status = root_read_only(err);
-
-    if (status == STATUS_OK)
-        status = mount_own(err);
-    if (status == STATUS_OK)
-        status = mount_cgroups(held->cgroups, err);
-    if (status == STATUS_OK)
-        status = make_run(err);
-    if (status == STATUS_OK)
-        status = bind_folder(held->programs, NODE_PROGRAMS, err);
-    if (status == STATUS_OK)
-        status = mount_archive(held, err);
-    if (status == STATUS_OK)
-        status = fresh_boot_id(err);
-    if (status == STATUS_OK)
-        status = mount_volumes(held, err);
-    return status;
+    TRY(root_read_only(err));
+    TRY(mount_own(err));
+    TRY(mount_cgroups(held->cgroups, err));
+    TRY(make_run(err));
+    TRY(bind_folder(held->programs, NODE_PROGRAMS, err));
+    TRY(mount_archive(held, err));
+    TRY(fresh_boot_id(err));
+    return mount_volumes(held, err);
 }
 
 /* From here on only the loop devices hold them. */

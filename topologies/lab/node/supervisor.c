@@ -104,11 +104,9 @@ static enum status make_folder(const struct supervisor *supervisor, const struct
 
 static enum status make_folders(const struct supervisor *supervisor, struct error *err)
 {
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; i < supervisor->spec->node_count && status == STATUS_OK; i++)
-        status = make_folder(supervisor, &supervisor->spec->nodes[i], err);
-    return status;
+    for (size_t i = 0; i < supervisor->spec->node_count; i++)
+        TRY(make_folder(supervisor, &supervisor->spec->nodes[i], err));
+    return STATUS_OK;
 }
 
 static void make_slots(struct supervisor *supervisor)

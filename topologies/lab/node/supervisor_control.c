@@ -244,10 +244,8 @@ static enum status make_address(const char *lab, struct sockaddr_un *ret_address
 enum status control_listen(struct supervisor *supervisor, struct error *err)
 {
     struct sockaddr_un address;
-    enum status status = make_address(supervisor->spec->name, &address, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(make_address(supervisor->spec->name, &address, err));
     OWNED_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0 || bind(fd, (struct sockaddr *) &address, sizeof(address)) < 0 ||
         chmod(address.sun_path, 0600) < 0 || listen(fd, BACKLOG) < 0)
@@ -262,10 +260,8 @@ enum status control_listen(struct supervisor *supervisor, struct error *err)
 static enum status dial(const char *lab, int *ret_fd, struct error *err)
 {
     struct sockaddr_un address;
-    enum status status = make_address(lab, &address, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(make_address(lab, &address, err));
     OWNED_FD int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return error_system(err, "could not create a socket");
@@ -309,9 +305,7 @@ static enum status unpack(const struct buffer *text, json_t **ret_result, struct
 
     if (text->length == 0)
         return error_set(err, STATUS_UNREACHABLE, "the lab's supervisor exited without answering");
-    enum status status = json_parse_text(buffer_text(text), text->length, &answer, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(json_parse_text(buffer_text(text), text->length, &answer, err));
     if (json_object_get(answer, "error") != NULL)
         return json_to_error(json_object_get(answer, "error"), err);
     if (ret_result != NULL)
@@ -326,13 +320,11 @@ enum status supervisor_ask(const char *lab, json_t *request, int64_t timeout_ms,
     OWNED_MEMORY char *line = json_dumps(owned, JSON_COMPACT);
     OWNED_BUFFER struct buffer text = BUFFER(ANSWER_MAX);
     OWNED_FD int fd = -1;
-    enum status status = dial(lab, &fd, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(dial(lab, &fd, err));
     if (line == NULL || send(fd, line, strlen(line), MSG_NOSIGNAL) < 0 ||
         send(fd, "\n", 1, MSG_NOSIGNAL) < 0)
         return error_system(err, "could not send a request to the lab's supervisor");
-    status = read_answer(fd, deadline_in_ms(timeout_ms), &text, err);
-    return status == STATUS_OK ? unpack(&text, ret_result, err) : status;
+    TRY(read_answer(fd, deadline_in_ms(timeout_ms), &text, err));
+    return unpack(&text, ret_result, err);
 }

@@ -295,13 +295,12 @@ static enum status open_image(const struct slot *slot, const char *volume, int *
 
 static enum status open_images(const struct slot *slot, struct node_boot *boot, struct error *err)
 {
-    enum status status = open_image(slot, "system", &boot->system_image, err);
-
-    if (status == STATUS_OK && slot->node->data_bytes > 0)
-        status = open_image(slot, "data", &boot->data_image, err);
-    if (status == STATUS_OK && slot->node->wal_bytes > 0)
-        status = open_image(slot, "wal", &boot->wal_image, err);
-    return status;
+    TRY(open_image(slot, "system", &boot->system_image, err));
+    if (slot->node->data_bytes > 0)
+        TRY(open_image(slot, "data", &boot->data_image, err));
+    if (slot->node->wal_bytes > 0)
+        TRY(open_image(slot, "wal", &boot->wal_image, err));
+    return STATUS_OK;
 }
 
 static enum status fork_init(struct slot *slot, struct node_boot *boot, struct error *err)
@@ -333,15 +332,13 @@ static enum status start_init(struct slot *slot, struct error *err)
                              .wal_image = -1,
                              .host_proc = supervisor->host_proc,
                              .boot_count = ++slot->boot_count};
-    enum status status = fork_init(slot, &boot, err);
 
-    if (status == STATUS_OK)
-        status = switch_connect(slot->node->name, slot->node->address, slot->init.pid, err);
-    if (status == STATUS_OK)
-        status = switch_limit(slot->node->name, slot->node->link_rate, err);
-    if (status == STATUS_OK && send(slot->channel, "go", 2, MSG_NOSIGNAL) != 2)
-        status = error_system(err, "could not tell node %s to boot", slot->node->name);
-    return status;
+    TRY(fork_init(slot, &boot, err));
+    TRY(switch_connect(slot->node->name, slot->node->address, slot->init.pid, err));
+    TRY(switch_limit(slot->node->name, slot->node->link_rate, err));
+    if (send(slot->channel, "go", 2, MSG_NOSIGNAL) != 2)
+        return error_system(err, "could not tell node %s to boot", slot->node->name);
+    return STATUS_OK;
 }
 
 void slot_boot(struct slot *slot, bool start_agent, int client)

@@ -78,10 +78,8 @@ enum status lab_find_name(struct arena *arena, bool only_up, const char **ret_na
 {
     const char **names = NULL;
     size_t count = 0;
-    enum status status = lab_list(arena, only_up, &names, &count, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(lab_list(arena, only_up, &names, &count, err));
     if (count == 1) {
         *ret_name = names[0];
         return STATUS_OK;
@@ -97,9 +95,8 @@ enum status lab_find_name(struct arena *arena, bool only_up, const char **ret_na
 enum status lab_find_up(struct arena *arena, const char **ret_topology_path, struct error *err)
 {
     const char *name = NULL;
-    enum status status = lab_find_name(arena, true, &name, err);
 
-    if (status == STATUS_OK)
-        *ret_topology_path = lab_path(arena, name, "topology.yaml");
-    return status;
+    TRY(lab_find_name(arena, true, &name, err));
+    *ret_topology_path = lab_path(arena, name, "topology.yaml");
+    return STATUS_OK;
 }

@@ -92,15 +92,10 @@ enum status lab_status(const char *name, json_t **ret_status, struct error *err)
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *answer = NULL;
     struct lab_state state = {0};
-    enum status status = read_up(name, &state, err);
 
-    if (status == STATUS_OK)
-        status =
-            supervisor_ask(name, json_pack("{s:s}", "request", "status"), ASK_MS, &answer, err);
-    if (status == STATUS_OK)
-        status = probe_all(name, state.supervisor.pid, answer, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_up(name, &state, err));
+    TRY(supervisor_ask(name, json_pack("{s:s}", "request", "status"), ASK_MS, &answer, err));
+    TRY(probe_all(name, state.supervisor.pid, answer, err));
     json_object_set_new(answer, "up", json_boolean(state.up));
     json_object_set_new(answer, "pid", json_integer(state.supervisor.pid));
     json_object_set_new(answer, "topology", json_string(lab_path(arena, name, "topology.yaml")));
@@ -128,13 +123,9 @@ static enum status find_init(const char *name, const char *node, pid_t *ret_pid,
     struct lab_state state = {0};
     size_t index = 0;
     json_t *entry = NULL;
-    enum status status = read_up(name, &state, err);
 
-    if (status == STATUS_OK)
-        status =
-            supervisor_ask(name, json_pack("{s:s}", "request", "status"), ASK_MS, &answer, err);
-    if (status != STATUS_OK)
-        return status;
+    TRY(read_up(name, &state, err));
+    TRY(supervisor_ask(name, json_pack("{s:s}", "request", "status"), ASK_MS, &answer, err));
     json_array_foreach(json_object_get(answer, "nodes"), index, entry)
     {
         if (strcmp(json_text(entry, "name", ""), node) != 0)
@@ -173,10 +164,9 @@ struct follow {
 static enum status enter_node(const struct follow *follow, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    enum status status =
-        cgroup_join(lab_cgroup(arena, follow->name, follow->node, "agent"), getpid(), err);
 
-    return status == STATUS_OK ? namespace_enter(follow->init, NAMESPACE_INSIDE, err) : status;
+    TRY(cgroup_join(lab_cgroup(arena, follow->name, follow->node, "agent"), getpid(), err));
+    return namespace_enter(follow->init, NAMESPACE_INSIDE, err);
 }
 
 /* A PID namespace that was entered counts for children only: so the program is one. */
@@ -241,11 +231,10 @@ enum status lab_exec(const char *name, const char *node, const char *const *argv
                      int *ret_exit_code, struct error *err)
 {
     struct follow follow = {.name = name, .node = node, .argv = argv};
-    enum status status = find_init(name, node, &follow.init, err);
 
-    if (status == STATUS_OK)
-        status = follow_and_wait(&follow, ret_exit_code, err);
-    if (status == STATUS_OK && *ret_exit_code == 127)
-        status = error_set(err, STATUS_NOT_FOUND, "command %s not found on node %s", argv[0], node);
-    return status;
+    TRY(find_init(name, node, &follow.init, err));
+    TRY(follow_and_wait(&follow, ret_exit_code, err));
+    if (*ret_exit_code == 127)
+        return error_set(err, STATUS_NOT_FOUND, "command %s not found on node %s", argv[0], node);
+    return STATUS_OK;
 }

@@ -85,11 +85,10 @@ static enum status count_streaming(PGconn *connection, int64_t deadline_ns, int 
         " (sync_state <> 'async' OR position('\"' || application_name || '\"' IN"
         " current_setting('synchronous_standby_names')) = 0)";
     char text[32] = "";
-    enum status status = pg_query_text(connection, sql, deadline_ns, text, sizeof(text), err);
 
-    if (status == STATUS_OK)
-        *ret_count = (int) strtol(text, NULL, 10);
-    return status;
+    TRY(pg_query_text(connection, sql, deadline_ns, text, sizeof(text), err));
+    *ret_count = (int) strtol(text, NULL, 10);
+    return STATUS_OK;
 }
 
 /* A record of WAL makes it a transaction that waits; nothing is left of it. */

@@ -51,10 +51,8 @@ static enum status conclude(struct running *running, struct error *err)
 {
     struct error reported = {0};
     int wait_status = 0;
-    enum status status = process_reap(&running->process, deadline_in_ms(1000), &wait_status, err);
 
-    if (status != STATUS_OK)
-        return status;
+    TRY(process_reap(&running->process, deadline_in_ms(1000), &wait_status, err));
     if (WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == 0)
         return STATUS_OK;
     if (read(running->report, &reported, sizeof(reported)) == (ssize_t) sizeof(reported)) {
@@ -85,9 +83,7 @@ static enum status await(struct running *running, size_t count, int signal_fd, i
         for (size_t i = 0; i < count && ready > 0; i++) {
             if (fds[i].fd < 0 || fds[i].revents == 0)
                 continue;
-            enum status status = conclude(&running[i], err);
-            if (status != STATUS_OK)
-                return status;
+            TRY(conclude(&running[i], err));
             left--;
         }
         for (size_t i = 0; ready == 0 && i < count; i++)

@@ -80,14 +80,13 @@ static enum status make_images(void *argument, struct error *err)
     struct arena *arena = at->up->arena;
     const char *folder = arena_printf(arena, "/proc/%d/root%s", (int) at->up->supervisor,
                                       lab_path(arena, at->up->spec->name, node->name));
-    enum status status =
-        volume_create(arena_printf(arena, "%s/system.img", folder), node->system_bytes, err);
 
-    if (status == STATUS_OK && node->data_bytes > 0)
-        status = volume_create(arena_printf(arena, "%s/data.img", folder), node->data_bytes, err);
-    if (status == STATUS_OK && node->wal_bytes > 0)
-        status = volume_create(arena_printf(arena, "%s/wal.img", folder), node->wal_bytes, err);
-    return status;
+    TRY(volume_create(arena_printf(arena, "%s/system.img", folder), node->system_bytes, err));
+    if (node->data_bytes > 0)
+        TRY(volume_create(arena_printf(arena, "%s/data.img", folder), node->data_bytes, err));
+    if (node->wal_bytes > 0)
+        TRY(volume_create(arena_printf(arena, "%s/wal.img", folder), node->wal_bytes, err));
+    return STATUS_OK;
 }
 
 enum status up_make_volumes(struct up *up, struct error *err)
@@ -120,15 +119,11 @@ static enum status share_processors(const struct up *up, const struct lab_node *
 {
     const char *lab = up->spec->name;
     int64_t machine = (node->roles & ROLE_DATABASE) != 0 ? WEIGHT : WEIGHT_TO_MEASURE;
-    enum status status = cgroup_weight(lab_cgroup(up->arena, lab, NULL, NULL),
-                                       WEIGHT * (int64_t) up->spec->node_count, err);
 
-    if (status == STATUS_OK)
-        status = cgroup_weight(lab_cgroup(up->arena, lab, node->name, NULL), machine, err);
-    if (status == STATUS_OK)
-        status =
-            cgroup_weight(lab_cgroup(up->arena, lab, node->name, "agent"), WEIGHT_TO_MEASURE, err);
-    return status;
+    TRY(cgroup_weight(lab_cgroup(up->arena, lab, NULL, NULL),
+                      WEIGHT * (int64_t) up->spec->node_count, err));
+    TRY(cgroup_weight(lab_cgroup(up->arena, lab, node->name, NULL), machine, err));
+    return cgroup_weight(lab_cgroup(up->arena, lab, node->name, "agent"), WEIGHT_TO_MEASURE, err);
 }
 
 static enum status make_group(const struct up *up, const struct lab_node *node, struct error *err)
@@ -142,28 +137,25 @@ static enum status make_group(const struct up *up, const struct lab_node *node, 
                                  : 0,
         .cpu_percent = node->cpu_percent,
     };
-    enum status status = cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "agent"), err);
 
-    if (status == STATUS_OK)
-        status = share_processors(up, node, err);
-    if (status == STATUS_OK && node->roles != ROLE_POWER)
-        status = cgroup_create(limited, err);
-    if (status == STATUS_OK && node->roles != ROLE_POWER)
-        status = cgroup_limit(limited, &limits, err);
-    if (status == STATUS_OK && lab_has_pooler(up->spec, node))
-        status = cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "pooler"), err);
-    if (status == STATUS_OK && (node->roles & ROLE_DCS) != 0)
-        status = cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "etcd"), err);
-    if (status == STATUS_OK && (node->roles & ROLE_PROXY) != 0)
-        status = cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "haproxy"), err);
-    return status;
+    TRY(cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "agent"), err));
+    TRY(share_processors(up, node, err));
+    if (node->roles != ROLE_POWER)
+        TRY(cgroup_create(limited, err));
+    if (node->roles != ROLE_POWER)
+        TRY(cgroup_limit(limited, &limits, err));
+    if (lab_has_pooler(up->spec, node))
+        TRY(cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "pooler"), err));
+    if ((node->roles & ROLE_DCS) != 0)
+        TRY(cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "etcd"), err));
+    if ((node->roles & ROLE_PROXY) != 0)
+        TRY(cgroup_create(lab_cgroup(arena, up->spec->name, node->name, "haproxy"), err));
+    return STATUS_OK;
 }
 
 enum status up_make_groups(struct up *up, struct error *err)
 {
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; i < up->spec->node_count && status == STATUS_OK; i++)
-        status = make_group(up, &up->spec->nodes[i], err);
-    return status;
+    for (size_t i = 0; i < up->spec->node_count; i++)
+        TRY(make_group(up, &up->spec->nodes[i], err));
+    return STATUS_OK;
 }
