@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * There were enough base backups before this run made one of its own, and the newest was young
- * enough: how long a restore takes, and what it needs, begins there.
+ * enough: how long a restore takes, and what it needs, begins there. Ordeal's own backups say
+ * nothing about the cluster's backup job, and do not count.
  */
 #include <string.h>
 
@@ -16,7 +17,7 @@ static bool chose_newest(const struct record *record)
 
     RECORD_EACH (record, backups, listed)
         EACH (backup, listed->backups)
-            if (newest == NULL || backup->ended_s >= newest->ended_s)
+            if (!backup->marked && (newest == NULL || backup->ended_s >= newest->ended_s))
                 newest = backup;
     return chosen == NULL || chosen->cluster_backup == NULL ||
            (newest != NULL && strcmp(newest->name, chosen->cluster_backup) == 0);
@@ -37,9 +38,18 @@ static int64_t age_of_newest_ms(const struct event_backups *event)
     int64_t newest_s = 0;
 
     EACH (backup, event->backups)
-        if (backup->ended_s > newest_s)
+        if (!backup->marked && backup->ended_s > newest_s)
             newest_s = backup->ended_s;
     return event->now_s > newest_s ? (event->now_s - newest_s) * 1000 : 0;
+}
+
+static size_t count_unmarked(const struct event_backups *event)
+{
+    size_t count = 0;
+
+    EACH (backup, event->backups)
+        count += !backup->marked;
+    return count;
 }
 
 static void conclude(const struct event_backups *event, struct values params,
@@ -47,7 +57,7 @@ static void conclude(const struct event_backups *event, struct values params,
 {
     int64_t keep = values_int(params, "keep").value, most_ms = values_int(params, "max-age").value;
     int64_t age_ms = age_of_newest_ms(event);
-    size_t count = event->backups.count;
+    size_t count = count_unmarked(event);
     const char *plural = count == 1 ? "" : "s";
     bool restored = was_restored(record);
     char age[32], limit[32];
@@ -57,7 +67,8 @@ static void conclude(const struct event_backups *event, struct values params,
     result->value = json_integer((json_int_t) count);
     check_detail(result, "newest_age_ms", json_integer(count > 0 ? age_ms : -1));
     if (count == 0)
-        check_conclude(result, VERDICT_FAIL, "no base backup existed before the run");
+        check_conclude(result, VERDICT_FAIL, "no base backup existed before the run%s",
+                       event->backups.count > 0 ? ", except those that Ordeal took" : "");
     else if ((int64_t) count < keep)
         check_conclude(result, VERDICT_FAIL, "only %zu base backup%s, %lld required", count, plural,
                        (long long) keep);
@@ -113,13 +124,13 @@ const struct check check_backup = {
     .name = "backup",
     .summary = "enough base backups exist, and the newest is recent enough",
     .method = "The archiver lists its finished backups before the run adds one. Those of another "
-              "cluster or an abandoned timeline do not count.",
+              "cluster, of an abandoned timeline or of Ordeal itself do not count.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_backup.c: a_backup_that_is_too_old",
     .params = params,
     .by_name = true,
-    .limitation = "Older backups are not restored. Backups that Ordeal took in earlier runs count, "
-                  "so a recent one can hide that your own backup job is broken.",
+    .limitation = "Older backups are not restored. A backup that Ordeal took with pgBackRest "
+                  "before 2.41 has no mark, and counts.",
     .example = "max-age=24h",
     .needs = CHECK_NEEDS_ARCHIVE,
     .needs_agents = true,

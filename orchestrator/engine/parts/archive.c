@@ -187,7 +187,8 @@ static enum status ask_own_backups(struct engine *engine, const struct ha_member
         else
             json_array_append_new(own, JSON_OF(run_backup, .name = name,
                                                .ended_s = values_int(backup, "ended_s").value,
-                                               .first = values_text(backup, "first")));
+                                               .first = values_text(backup, "first"),
+                                               .marked = values_is_true(backup, "marked")));
     }
     return STATUS_OK;
 }

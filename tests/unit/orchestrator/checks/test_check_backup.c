@@ -53,6 +53,16 @@ START_TEST(a_backup_that_is_too_old)
 }
 END_TEST
 
+START_TEST(a_young_backup_of_ordeal_does_not_count)
+{
+    run_event_in_time(run, 50, "backups",
+                      json_pack("{s:s, s:i, s:[{s:s, s:i, s:b}, {s:s, s:i}]}", "node", "c1",
+                                "now_s", NOW_S, "backups", "name", "a", "ended_s", NOW_S - HOUR_S,
+                                "marked", true, "name", "b", "ended_s", NOW_S - 25 * HOUR_S));
+    expect_verdict(run, "backup", complete(NULL, 0), VERDICT_FAIL, "old, limit");
+}
+END_TEST
+
 START_TEST(fewer_than_are_kept)
 {
     listed(30, 3);
@@ -118,5 +128,5 @@ START_TEST(backups_by_their_age)
 END_TEST
 
 TEST_MAIN("check backup", 20, setup, NULL, backups_by_their_age, a_young_backup,
-          a_backup_that_is_too_old, fewer_than_are_kept, none_at_all, a_list_that_nobody_got,
-          lists_are_read)
+          a_backup_that_is_too_old, a_young_backup_of_ordeal_does_not_count, fewer_than_are_kept,
+          none_at_all, a_list_that_nobody_got, lists_are_read)

@@ -70,6 +70,15 @@ START_TEST(a_newer_sound_backup_passes)
 }
 END_TEST
 
+START_TEST(a_backup_of_an_earlier_run_does_not_hide_a_broken_job)
+{
+    static const char scenario[] = "method: [{ pause: 1s }]\nchecks: { backup: {} }\n";
+
+    prepare(scenario, "SS", 1);
+    ASSERT_RUN(EXIT_FAIL, "no base backup existed before the run, except those that Ordeal took");
+}
+END_TEST
+
 START_TEST(without_a_list_the_restore_is_no_pass)
 {
     prepare(FROM("own"), "S", 0);
@@ -116,6 +125,7 @@ START_TEST(a_damaged_backup_is_not_left_to_the_next_run)
 END_TEST
 
 TEST_MAIN("damaged backup", 60, NULL, sim_remove, an_older_backup_does_not_pass_for_a_damaged_one,
-          a_newer_sound_backup_passes, without_a_list_the_restore_is_no_pass,
-          a_damaged_backup_is_not_counted, a_damaged_backup_of_the_run_stops_it,
-          nothing_is_erased_after_a_damaged_backup, a_damaged_backup_is_not_left_to_the_next_run)
+          a_newer_sound_backup_passes, a_backup_of_an_earlier_run_does_not_hide_a_broken_job,
+          without_a_list_the_restore_is_no_pass, a_damaged_backup_is_not_counted,
+          a_damaged_backup_of_the_run_stops_it, nothing_is_erased_after_a_damaged_backup,
+          a_damaged_backup_is_not_left_to_the_next_run)
