@@ -24,6 +24,7 @@
 #include "faults/common/server_settings.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_guest.h"
 
@@ -242,17 +243,27 @@ static enum status log_in_to(const struct method_call *call, const char *address
     return STATUS_OK;
 }
 
-/* No member replicates from itself, so that login counts only if no other one accepts it. */
+/* No member replicates from itself, so that login counts only if no other one has judged it. */
 static enum status log_in(const struct method_call *call, enum session_user user, json_t **ret_view,
                           struct error *err)
 {
     const struct session *session = call->session;
+    struct error refusal = {0};
 
-    for (size_t i = 0; user == SESSION_REPLICATION && i < session->peer_count; i++)
-        if (strcmp(session->peers[i].name, session->node) != 0 &&
-            log_in_to(call, session->peers[i].address, user, ret_view, NULL) == STATUS_OK)
+    for (size_t i = 0; user == SESSION_REPLICATION && i < session->peer_count; i++) {
+        struct error error = {0};
+
+        if (strcmp(session->peers[i].name, session->node) == 0)
+            continue;
+        if (log_in_to(call, session->peers[i].address, user, ret_view, &error) == STATUS_OK)
             return STATUS_OK;
-    return log_in_to(call, session->address, user, ret_view, err);
+        if (text_starts_with(error.detail, "28")) /* invalid authorization */
+            refusal = error;
+    }
+    if (refusal.code == STATUS_OK)
+        return log_in_to(call, session->address, user, ret_view, err);
+    *err = refusal;
+    return refusal.code;
 }
 
 static void add_login(const struct method_call *call, enum session_user user, const char *name,

@@ -37,7 +37,7 @@ for check in durability integrity restore admin-access; do
 done
 
 doctor_names() { # RULES TEXT
-    ordeal_gives 0 "$2" doctor -t topology.yaml
+    ordeal_gives "${doctor_code-0}" "$2" doctor -t topology.yaml
     [ "$(sed -n 's/^Missing for some scenarios: //p' out)" = "$1" ] || { cat out; echo "expected: $1"; exit 1; }
 }
 stops() { # SCENARIO RULE TEXT; `out` then has the output of doctor
@@ -114,7 +114,8 @@ ordeal_gives 0 '' run restore.yaml -t topology.yaml -o restored
 # ---- the replication login ----
 sed -i '1i host replication copier all reject' volume/db1/data/pg_hba.conf
 sql 'SELECT pg_reload_conf()'
-stops admin-access replication-login 'Run `ordeal deploy'
+doctor_code=4 stops admin-access replication-login 'Run `ordeal deploy'
+output_has 'db2 cannot log in to it for replication' # which is the error
 
 # ---- a profile reports all before its first scenario, in one session, and runs the rest ----
 on_app umount --lazy /usr/lib/locale
@@ -131,6 +132,8 @@ for text in 'stops: integrity' 'stops: restore' 'limits: restore' 'stops: admin-
 ordeal_gives 0 '' report all/04-durability
 ordeal_gives 4 '' report all/02-restore
 
+sed -i 1d volume/db1/data/pg_hba.conf # a member that rejects replication would fail the certificate
+sql 'SELECT pg_reload_conf()'
 ordeal_gives 2 'cannot run restore: app: the restoring node lacks the locale' certify -t topology.yaml --profile all.yaml -o certified
 output_has 'limits: restore'
 ordeal_gives 0 '' report certified/runs/04-durability
