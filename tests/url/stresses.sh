@@ -49,7 +49,7 @@ admin 3 'ALTER SYSTEM RESET synchronous_standby_names' 'SELECT FROM pg_reload_co
 
 new_pooler 3
 before=$(pooled_settings)
-url_run 2 pooled-stress one.yaml --url "$pooler"
+url_run 4 pooled-stress one.yaml --url "$pooler"
 says 'belongs to a pooler'
 scenario connect-storm 'rate: 50/s' 2s
 url_run 0 pooled-storm one.yaml --url "$pooler"

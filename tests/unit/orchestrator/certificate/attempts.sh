@@ -47,7 +47,8 @@ sql '\c app' 'CREATE TABLE later ()' 'GRANT ALL ON later TO load'
 certify 2 'not tested: lock' "${without[@]}"
 certify 0 'lock: inconclusive (' "${without[@]}" --retry
 is "$(attempts)" '01-lock.1 02-changed.1 03-pages.1'
-ordeal_gives 0 'earlier run changed: pass' verify certificate --ca pki/ca.crt
+ordeal_gives 0 'earlier run lock: inconclusive' verify certificate --ca pki/ca.crt
+output_has 'changed: pass (the scenario has changed'
 is "$(grep -o 'Earlier run in' certificate/certificate.html | wc -l)" 3
 
 # A failure stays, with --retry and if an upgrade has changed its scenario.
