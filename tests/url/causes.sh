@@ -95,7 +95,7 @@ case_hardened() {
     passes run "$url" "postgresql+psycopg:${url#*:}"
     says 'may not use .*pg_settings, pg_shdescription, pg_stat_activity'
     short_scenario "$stress_step"
-    url_run 2 stress short.yaml --url "$url"
+    url_run 4 stress short.yaml --url "$url"
     says 'permission denied for view'
     [ "$(schemas 1)" = 0 ] || fail "a schema stays"
 }

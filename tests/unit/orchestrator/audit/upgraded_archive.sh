@@ -123,6 +123,6 @@ takes_a_backup
 ordeal_gives 0 'was killed after reading' inject archive.backup --target db1 --for 3s -t topology.yaml
 recover_and_move
 ordeal_gives 0 "own newest base backup, $newest" run earlier.yaml -t topology.yaml -o moved
-ordeal_gives 0 '2 base backups' report moved --verbose
+ordeal_gives 0 '1 base backup,' report moved --verbose
 touch -d '3 days ago' "$store"/wal-g/basebackups_005/*sentinel.json
 ordeal_gives 0 PASS run counted.yaml -t topology.yaml
