@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: full
 # takes: 480 s
+# alone: it compares measured times
 # limit: 1800 s
 # A defect that lies dormant on one member is named with that member, and no run or certificate passes over it.
 # Each case plants its defect in the same healthy cluster, and removes it again.

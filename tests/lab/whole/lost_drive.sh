@@ -13,7 +13,7 @@ is_back() { [ "$(sql "$1" "SELECT state FROM pg_stat_replication WHERE applicati
 
 # A stopwatch runs from the erase until the new primary streams to that member.
 case_figures() {
-    local watch ms
+    local watch ms copies
     large_lab_up patroni 8GiB
     add_data postgres 12
     checkpoint_everywhere
@@ -30,7 +30,9 @@ case_figures() {
     echo "table: stopwatch $ms ms;$(grep -m 1 redundancy "$run/summary.txt")"
     says 'n1 was back after .* MiB were copied at about [0-9]+ MiB/s; one more failure would have stopped writes'
     holds "abs(r['redundancy']['ms'] - $ms) <= r['redundancy']['resolution_ms'] + 500" # that of the stopwatch
-    holds "1.5e9 < r['redundancy']['copied_bytes'] < 2.2e9"
+    # A base backup that began before its source was promoted fails at its end, and Patroni takes another.
+    copies=$(grep -cE 'Error when fetching backup|replica has been created' "$run/logs/n1-patroni.log")
+    holds "1.5e9 < r['redundancy']['copied_bytes'] / $copies < 2.2e9"
     run_expecting 1 promised volume-erased "$(edited 's/^promise: {/& recovery: 5s,/')"
     says 'redundancy was back after .*, and promise.recovery is 5s'
 }
