@@ -58,9 +58,12 @@ oomd() { # O16
     machine systemctl start systemd-oomd
     until_ok 30 eval 'machine oomctl | grep -q "Path: /system.slice$"'
     expect 0 site plan slow/memory-to-swap.yaml
+    says 'systemd-oomd watches -.slice' # Debian's default, for swap
+    machine systemctl set-property --runtime -- -.slice ManagedOOMSwap=auto
+    expect 0 site plan slow/memory-to-swap.yaml
     says 'systemd-oomd watches system.slice'
     machine systemctl stop systemd-oomd.socket systemd-oomd
-    machine systemctl revert system.slice
+    machine systemctl revert -- -.slice system.slice
 }
 
 swapping_and_postmaster_oom() {
