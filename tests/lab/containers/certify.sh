@@ -10,7 +10,7 @@
 certificate=$root/runner/certificate
 
 deploy_with_archive
-says '^Not checked: failover-slow \(' # and nothing else; init cannot see the HAProxy of app-01
+says '^Not checked: failover-slow, zone-loss \(' # and nothing else; init sees neither the HAProxy of app-01 nor zones
 shorten_profile standard 'archive-and-primary-kill, primary-isolated, primary-oom'
 expect 0 site certify --profile short.yaml -o certificate --without swap,multixact,connection-storm
 sed 's/^/table: /' "$work/out"

@@ -7,7 +7,7 @@
 . tests/support/containers.sh "$1" docker
 
 deploy_shape docker
-says '^Not checked: failover-slow \(' # and nothing else; init cannot see the HAProxy of app-01
+says '^Not checked: failover-slow, zone-loss \(' # and nothing else; init sees neither the HAProxy of app-01 nor zones
 members_agree site doctor
 [ "$(inside pg-01 cat /proc/1/comm)" = patroni ] || fail "Patroni is not pid 1"
 partition_outlasts_restart pg-02 pg-03
