@@ -243,9 +243,12 @@ static enum status log_in_to(const struct method_call *call, const char *address
     return STATUS_OK;
 }
 
-/* No member replicates from itself, so that login counts only if no other one has judged it. */
-static enum status log_in(const struct method_call *call, enum session_user user, json_t **ret_view,
-                          struct error *err)
+/*
+ * No member replicates from itself, so that login counts only if no other one accepts it. It cannot
+ * help a standby that the others reject, since the primary is among them.
+ */
+static enum status log_in(const struct method_call *call, enum session_user user, bool is_standby,
+                          json_t **ret_view, struct error *err)
 {
     const struct session *session = call->session;
     struct error refusal = {0};
@@ -257,7 +260,7 @@ static enum status log_in(const struct method_call *call, enum session_user user
             continue;
         if (log_in_to(call, session->peers[i].address, user, ret_view, &error) == STATUS_OK)
             return STATUS_OK;
-        if (text_starts_with(error.detail, "28")) /* invalid authorization */
+        if (is_standby && text_starts_with(error.detail, "28")) /* invalid authorization */
             refusal = error;
     }
     if (refusal.code == STATUS_OK)
@@ -271,7 +274,7 @@ static void add_login(const struct method_call *call, enum session_user user, co
 {
     struct error err = {0};
     json_t *view = NULL;
-    enum status status = log_in(call, user, &view, &err);
+    enum status status = log_in(call, user, json_flag(facts, "in_recovery", false), &view, &err);
 
     if (view != NULL)
         json_object_set_new(facts, "workload", view);
