@@ -8,15 +8,19 @@ usage: slow_relay.py ADDRESS PORT TARGET_PORT BYTES_PER_SECOND
 import asyncio
 import contextlib
 import sys
+import time
 
 ADDRESS = sys.argv[1]
 PORT, TARGET_PORT, RATE = map(int, sys.argv[2:])
 
 
 async def copy(reader, writer, rate):
+    due = 0
     with contextlib.suppress(OSError), contextlib.closing(writer):
         while data := await reader.read(65536):
-            await asyncio.sleep(len(data) / rate)
+            # A late wakeup is made up for, or the rate would fall with the host's load.
+            due = max(due, time.monotonic() - 0.1) + len(data) / rate
+            await asyncio.sleep(due - time.monotonic())
             writer.write(data)
             await writer.drain()
 
