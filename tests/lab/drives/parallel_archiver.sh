@@ -3,7 +3,7 @@
 # tier: full
 # takes: 700 s
 # limit: 1500 s
-# alone: parallel uploads reach their rate only with idle CPUs
+# alone: it compares measured rates
 # An archiver on slow storage, with one upload at a time and with several.
 #
 # usage: tests/lab/drives/parallel_archiver.sh BUILD [CASE...]
