@@ -66,7 +66,7 @@ ordeal_gives 0 'no fault is active' status "${cluster[@]}"
 tail -n 1 state-app/journal | grep -q ' closed .* given-up$' || fail "the journal does not say so"
 
 # The next guardian finds a record that an injection without cgroups has left open.
-xargs kill -KILL <"$(head -n 1 groups)/cgroup.procs"
+xargs kill -KILL <"$(head -n 1 groups)/cgroup.procs" || true # a child can die with its parent first
 until_ok 10 eval '! has_helper'
 xargs rmdir <groups
 kill -TERM "$guardian"
