@@ -492,6 +492,24 @@ static enum status start_servers(struct rig *rigs, size_t count, struct error *e
     return status;
 }
 
+/*
+ * A WAL receiver logs in without a timeout. If one cell has frozen the primary and then cut its
+ * power, a standby that was logging in waits for two hours, until its TCP keepalives fail.
+ */
+static enum status restart_receiver(const struct rig *rig, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_RESULT struct process_result result = {0};
+    const char *init = arena_printf(arena, "--target=%d", (int) rig->place.root);
+    const char *const argv[] = {
+        "nsenter", init, "--pid", "--mount", "pkill", "-f", "^postgres: .*walreceiver", NULL};
+    enum status status =
+        process_run(&(struct process_spec){.argv = argv, .timeout_ms = LOOK_MS}, &result, err);
+
+    /* pkill finds none if the standby is between two attempts. */
+    return result.exit_code == 1 && result.errors.length == 0 ? STATUS_OK : status;
+}
+
 static enum status await_standbys(const struct rig *primary, struct error *err)
 {
     int64_t deadline_ns = deadline_in_ms(RECONNECT_MS);
@@ -515,6 +533,8 @@ static enum status run_workers(const struct topology *topology, const char *fold
     enum status status = run_rigs(rigs, count, err);
     if (status == STATUS_OK)
         status = start_servers(rigs, count, err);
+    for (size_t i = 1; status == STATUS_OK && i < count; i++)
+        status = restart_receiver(&rigs[i], err);
     if (status == STATUS_OK)
         status = await_standbys(&rigs[0], err);
     if (status == STATUS_OK)
