@@ -123,12 +123,12 @@ enum status database_plan_undeploy(struct site *site, struct database_plan **ret
         return STATUS_OK;
     }
     TRY(status);
+    standby_files_read(plan);
     TRY(roles_plan_drop(plan, text, err));
     leftovers_describe(plan, text);
     hba_plan_removal(plan, text);
     poolers_plan_removal(plan, text);
     passwords_describe_removal(plan, text);
-    standby_files_read(plan);
     standby_files_describe(plan, text);
     return STATUS_OK;
 }

@@ -9,6 +9,7 @@
 #include "lib/base/units.h"
 #include "lib/data/json.h"
 #include "orchestrator/deploy/database/plan.h"
+#include "orchestrator/deploy/database/standby_files.h"
 #include "orchestrator/discovery/node_access.h"
 #include "topologies/ha/layout.h"
 
@@ -305,12 +306,16 @@ static enum status check_unused(const struct database_plan *plan, const char *ro
     FOR_EACH_HOST (plan, host) {
         const char *standby = json_text(json_object_get(host->server, "standbys"), role, NULL);
 
-        if (standby == NULL)
+        if (standby != NULL)
+            error_set(err, STATUS_CONFLICT, "standby %s replicates from %s as role %s", standby,
+                      host->name, role);
+        else if (standby_uses_role(plan, host, role))
+            error_set(err, STATUS_CONFLICT, "standby %s is set up to replicate as role %s",
+                      host->name, role);
+        else
             continue;
-        error_set(err, STATUS_CONFLICT, "standby %s replicates from %s as role %s", standby,
-                  host->name, role);
         error_hint(err, "Put your own replication user into its primary_conninfo, and run "
-                        "undeploy again.");
+                        "undeploy again while the standby is running.");
         return STATUS_CONFLICT;
     }
     return STATUS_OK;

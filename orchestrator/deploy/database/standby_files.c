@@ -44,13 +44,26 @@ void standby_files_read(struct database_plan *plan)
     struct remote_command *commands = hosts_commands(plan);
 
     FOR_EACH_HOST (plan, host)
-        if (host_serves(host) && !in_containers(plan))
+        if (host_is(host, ROLE_DATABASE) && !in_containers(plan))
             commands[host - plan->hosts] =
                 host_files(plan, "get_if_present", (const char *[3]){path_of(plan, host)}, NULL);
     hosts_run(plan, commands, "could not read the standby's password file");
     for (size_t i = 0; i < plan->count; i++)
-        if (host_serves(&plan->hosts[i]) && commands[i].output_size > 0)
+        if (site_host_ok(plan->hosts[i].site) && commands[i].output_size > 0)
             plan->hosts[i].passfile = hba_next_line(commands[i].output);
+}
+
+static const char *line_start(const struct database_plan *plan, const char *role)
+{
+    return arena_printf(plan->arena, "*:*:*:%s:", quote_passfile(plan->arena, role));
+}
+
+bool standby_uses_role(const struct database_plan *plan, const struct database_host *host,
+                       const char *role)
+{
+    if (host->server == NULL)
+        return host->passfile != NULL && strstr(host->passfile, line_start(plan, role)) != NULL;
+    return host != plan->primary && strcmp(standby_option(plan, host, "user"), role) == 0;
 }
 
 bool standby_files_cover(const struct database_plan *plan, const char *role)
@@ -59,7 +72,7 @@ bool standby_files_cover(const struct database_plan *plan, const char *role)
 
     FOR_EACH_HOST (plan, host) {
         unknown += json_number(json_object_get(host->server, "senders"), role, 0);
-        if (host == plan->primary || strcmp(standby_option(plan, host, "user"), role) != 0)
+        if (!standby_uses_role(plan, host, role))
             continue;
         if (!is_used(plan, host))
             return false;
@@ -73,7 +86,7 @@ static const char *wanted_text(const struct database_plan *plan, const struct da
 {
     struct arena *arena = plan->arena;
     const char *user = standby_option(plan, host, "user");
-    const char *start = arena_printf(arena, "*:*:*:%s:", quote_passfile(arena, user));
+    const char *start = line_start(plan, user);
 
     if (host->passfile == NULL || !is_used(plan, host))
         return NULL;
@@ -88,7 +101,8 @@ static const char *wanted_text(const struct database_plan *plan, const struct da
 
 static bool differs(const struct database_host *host, const char *wanted)
 {
-    return host->passfile != NULL && (wanted == NULL || strcmp(wanted, host->passfile) != 0);
+    return host->server != NULL && host->passfile != NULL &&
+           (wanted == NULL || strcmp(wanted, host->passfile) != 0);
 }
 
 void standby_files_describe(const struct database_plan *plan, struct buffer *text)

@@ -10,6 +10,9 @@ const char *standby_option(const struct database_plan *plan, const struct databa
                            const char *keyword);
 /* Sets each host's `passfile`. */
 void standby_files_read(struct database_plan *plan);
+/* Whether the member will replicate as this role. A stopped one is known only by its file. */
+bool standby_uses_role(const struct database_plan *plan, const struct database_host *host,
+                       const char *role);
 /* Whether all that replicate as this role take its password from these files. */
 bool standby_files_cover(const struct database_plan *plan, const char *role);
 void standby_files_describe(const struct database_plan *plan, struct buffer *text);

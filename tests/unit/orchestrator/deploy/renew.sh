@@ -93,6 +93,13 @@ follow 'user=ordeal_admin passfile=/srv/ordeal-db2.pgpass'
 check 'a standby that uses the superuser' gives 0 'password of role ordeal_admin' deploy --yes --renew
 check 'has its password' has_only admin
 check 'and works' reconnects
+check 'undeploy keeps its role' gives 4 'replicates from db1 as role ordeal_admin' undeploy --yes
+pg_ctl 2 stop
+check 'also while it is stopped' gives 4 'db2 is set up to replicate as role ordeal_admin' undeploy --yes
+pg_ctl 2 start
+check 'so it streams again' eventually streams
+sql 2 "ALTER SYSTEM SET primary_conninfo = 'host=192.0.2.1 port=1 user=ordeal_admin'" && pg_ctl 2 restart
+check 'also while it is disconnected' gives 4 'db2 is set up to replicate as role ordeal_admin' undeploy --yes
 follow user=postgres
 check 'undeploy' gives 0 'db2: removed' undeploy --yes
 check 'removes the file' test ! -e host2/ordeal-db2.pgpass
