@@ -23,7 +23,7 @@ fuzz: fuzz-build
 fuzz-programs: $(FUZZ_PROGRAMS)
 
 # By tests/lint/layers no target reaches these directories, which are half of the build.
-FUZZ_UNREACHED := agents topologies/lab \
+FUZZ_UNREACHED := agents \
 	$(addprefix orchestrator/,audit cli compare deploy discovery doctor engine profile progress)
 FUZZ_SOURCES := $(filter-out $(FUZZ_UNREACHED:=/%),$(SOURCES)) agents/guardian/journal.c
 FUZZ_ARCHIVE := $(BUILD)/libfuzzed.a
