@@ -475,11 +475,11 @@ enum status recovery_run(struct engine *engine, struct error *err)
     last_copy_end(engine, err);
     action_watch_end(engine);
     run_part_end(engine, &part_units);
+    run_part_end(engine, &part_user_loads);
+    run_part_end(engine, &part_workload); /* what follows would count against the service */
     takeover_examine_rebuilt(engine);
     last_undo_all(engine);
     injections_end(engine);
-    run_part_end(engine, &part_user_loads);
-    run_part_end(engine, &part_workload);
     if (keep_settings)
         run_part_end(engine, &part_settings);
     run_part_end(engine, &part_stated_load);
