@@ -60,15 +60,10 @@ static bool p99_counts(const struct engine *engine)
             !deadline_passed(since_ns + P99_MS * NS_PER_MS));
 }
 
-/*
- * A stall shows in the reported p99 for about a second, and has made the writes late that were due
- * until the limit before its end. Any p99 over the limit means more than 1%.
- */
-static double late_share(const struct engine *engine)
+/* A p99 over the limit does not say how many writes were late, so all of them count. */
+static bool is_late(const struct engine *engine)
 {
-    int64_t excess_ns = 1000 * load_view(engine, NULL).p99_us - p99_limit_ns(engine);
-
-    return excess_ns <= 0 ? 0 : fmin(1, fmax(0.02, (double) excess_ns / NS_PER_SECOND));
+    return 1000 * load_view(engine, NULL).p99_us > p99_limit_ns(engine);
 }
 
 /* A step may have begun and ended since the last status. */
@@ -120,7 +115,7 @@ static void add_mark(const struct engine *engine, struct load_sample now)
         memmove(marks, marks + 1, --*count * sizeof *marks);
     marks[(*count)++] =
         (struct service_mark){now.at_ns, (double) now.acked,
-                              last.late + late_share(engine) * ((double) now.acked - last.acked)};
+                              last.late + (is_late(engine) ? (double) now.acked - last.acked : 0)};
 }
 
 void service_watch(struct engine *engine)
@@ -145,7 +140,7 @@ static bool is_normal(const struct engine *engine)
     const struct service_mark *marks = self->service.marks;
     size_t count = self->service.mark_count;
 
-    if (count == 0 || rate_is_low(engine) || (p99_counts(engine) && late_share(engine) > 0))
+    if (count == 0 || rate_is_low(engine) || (p99_counts(engine) && is_late(engine)))
         return false;
     const struct period watched = {MAX(self->service.watched_ns, marks[0].at_ns),
                                    marks[count - 1].at_ns};

@@ -117,6 +117,32 @@ START_TEST(a_promise_is_tried_before_the_fault)
 }
 END_TEST
 
+static void answer_late(void *unused)
+{
+    sim.late_ms = 110;
+    sim_after(600, answer_at_once, unused);
+}
+
+/* A p99 just over the limit does not say that only a few writes were late. */
+START_TEST(two_slow_seconds_prolong_the_wait)
+{
+    sim_prepare(PROMISE("service: { p99: 100ms, within: 20s }"), SHORT_FAULT);
+    SIM_RULE(.method = "fault.inject", .then = answer_late, .after_ms = 3000);
+    SIM_RULE(.method = "fault.undo", .then = answer_late, .after_ms = 5000);
+    ASSERT_RUN(EXIT_PASS, "a p99 of 100 ms returned after 5.");
+}
+END_TEST
+
+/* The examination and the undo are Ordeal's own load on the cluster. */
+START_TEST(the_measurement_ends_before_a_rebuilt_member_is_examined)
+{
+    sim_prepare(SERVICE, "method: [{ fault: node.erase, target: n2 }]\n");
+    ASSERT_PASSES();
+    ck_assert_int_lt(json_number(sim_event("load.end", NULL), "seq", INT64_MAX),
+                     json_number(sim_event("member.examined", NULL), "seq", 0));
+}
+END_TEST
+
 static void stop_logins(void *unused)
 {
     (void) unused;
@@ -176,5 +202,7 @@ END_TEST
 TEST_MAIN("service", 60, NULL, sim_remove, the_undo_does_not_save_the_promise,
           a_tight_policy_matters_only_if_commits_stop, a_stress_ends_when_commits_flow,
           only_a_promise_prolongs_the_load, a_slow_start_does_not_end_the_wait_early,
-          a_promise_is_tried_before_the_fault, logins_that_fail_prolong_a_stress,
-          the_stated_load_must_return_too, only_a_promised_login_rate_can_fail)
+          a_promise_is_tried_before_the_fault, two_slow_seconds_prolong_the_wait,
+          the_measurement_ends_before_a_rebuilt_member_is_examined,
+          logins_that_fail_prolong_a_stress, the_stated_load_must_return_too,
+          only_a_promised_login_rate_can_fail)
