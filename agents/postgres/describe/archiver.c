@@ -3,6 +3,7 @@
  * What archive_command does, from a trial of it. WAL-G and pgBackRest are then asked which settings
  * they have and which archive they see, with the arguments and the environment of that call.
  */
+#include <ctype.h>
 #include <fnmatch.h>
 #include <regex.h>
 #include <stdlib.h>
@@ -149,8 +150,8 @@ struct opt_int archiver_queue_max(const struct session *session, const char *com
     int64_t number = strtoll(json_text(options, "archive-push-queue-max", "-1"), &unit, 10);
 
     /* To pgBackRest, GB and GiB are the same. */
-    for (const char *larger = strpbrk("PTGMK", (char[]){(char) (unit[0] & ~0x20), 0});
-         larger != NULL && *larger != '\0'; larger++)
+    for (const char *larger = strchrnul("PTGMK", toupper((unsigned char) unit[0])); *larger != '\0';
+         larger++)
         number *= 1024;
     return (struct opt_int){number, number >= 0};
 }
