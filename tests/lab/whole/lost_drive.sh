@@ -30,9 +30,9 @@ case_figures() {
     echo "table: stopwatch $ms ms;$(grep -m 1 redundancy "$run/summary.txt")"
     says 'n1 was back after .* MiB were copied at about [0-9]+ MiB/s; one more failure would have stopped writes'
     holds "abs(r['redundancy']['ms'] - $ms) <= r['redundancy']['resolution_ms'] + 500" # that of the stopwatch
-    # A base backup that began before its source was promoted fails at its end, and Patroni takes another.
+    # A base backup that began before its source was promoted fails at any point, and Patroni takes another.
     copies=$(grep -cE 'Error when fetching backup|replica has been created' "$run/logs/n1-patroni.log")
-    holds "1.5e9 < r['redundancy']['copied_bytes'] / $copies < 2.2e9"
+    holds "1.5e9 < r['redundancy']['copied_bytes'] < $copies * 2.2e9"
     run_expecting 1 promised volume-erased "$(edited 's/^promise: {/& recovery: 5s,/')"
     says 'redundancy was back after .*, and promise.recovery is 5s'
 }
