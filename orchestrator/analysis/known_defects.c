@@ -86,7 +86,9 @@ const char *known_defect_of(const struct record *record, const char *check, cons
 {
     for (const struct known_defect *defect = known_defects; defect->name != NULL; defect++) {
         const char *text =
-            strcmp(defect->check, check) == 0 ? match(record, defect, message) : NULL;
+            strcmp(defect->check, check) == 0 && strstr(message, defect->failure) != NULL
+                ? match(record, defect, message)
+                : NULL;
 
         if (text != NULL)
             return text;

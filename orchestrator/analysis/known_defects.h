@@ -22,6 +22,7 @@ struct known_defect {
     const char *setting; /* of either program, without which it cannot occur; or NULL */
     const char *values;  /* of that setting: "on quorum" */
     const char *check;   /* that it makes fail */
+    const char *failure; /* a part of that check's message, where the symptom alone is harmless */
     const char *symptom; /* a part of that check's message, or of a member's symptom */
     enum defect_condition condition;
 };

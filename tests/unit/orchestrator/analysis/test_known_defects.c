@@ -28,12 +28,9 @@ START_TEST(versions_compare_by_number)
 }
 END_TEST
 
-/* The advice for an empty synchronous_standby_names, and the defect that fits this failure. */
-static const char *explained(struct arena *arena, const char *version, const char *mode,
-                             bool strict, const char *failure)
+static struct run_builder *run_under_patroni(const char *version, const char *mode, bool strict)
 {
     struct run_builder *run = run_standard(&(struct run_plan){0});
-    struct record *record = NULL;
 
     json_object_set_new(json_object_get(run_topology(run), "ha"), "manager",
                         json_string("patroni"));
@@ -43,6 +40,16 @@ static const char *explained(struct arena *arena, const char *version, const cha
                                 "synchronous_mode_strict", strict, "failover_ms", 30000,
                                 "rejoin_ms", 0, "watchdog_ms", 0));
     run_event_in_time(run, 100, "member", json_pack("{s:s, s:s}", "node", "n1", "role", "primary"));
+    return run;
+}
+
+/* The advice for an empty synchronous_standby_names, and the defect that fits this failure. */
+static const char *explained(struct arena *arena, const char *version, const char *mode,
+                             bool strict, const char *failure)
+{
+    struct run_builder *run = run_under_patroni(version, mode, strict);
+    struct record *record = NULL;
+
     run_write(run);
     ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
     const char *advice = unreplicated_advice(record);
@@ -68,6 +75,35 @@ START_TEST(a_failure_is_named_only_under_the_setting_of_the_defect)
 {
     ck_assert(names_the_restart(true));
     ck_assert(!names_the_restart(false));
+}
+END_TEST
+
+static bool names_the_wildcard(const char *symptom, const char *failure)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    struct run_builder *run = run_under_patroni("4.1.6", "on", true);
+    struct record *record = NULL;
+
+    run_event_in_time(
+        run, 200, "member",
+        json_pack("{s:s, s:s, s:s*}", "node", "n1", "role", "primary", "symptom", symptom));
+    run_write(run);
+    ck_assert_int_eq(record_load(arena, run->folder, &record, NULL), STATUS_OK);
+    const char *defect = known_defect_of(record, "failover-time", failure);
+    bool named = defect != NULL && strstr(defect, "strict-mode-wildcard") != NULL;
+    record_close(record);
+    run_free(run);
+    return named;
+}
+
+/* Strict mode also sets the wildcard after an ordinary promotion, where it slows nothing down. */
+START_TEST(a_defect_needs_both_its_failure_and_its_symptom)
+{
+    const char *wildcard = "its synchronous_standby_names has *";
+
+    ck_assert(names_the_wildcard(wildcard, "writes should stall, but 9 were acknowledged"));
+    ck_assert(!names_the_wildcard(wildcard, "writes were unavailable for 47.1 s"));
+    ck_assert(!names_the_wildcard(NULL, "writes should stall, but 9 were acknowledged"));
 }
 END_TEST
 
@@ -115,4 +151,5 @@ END_TEST
 
 TEST_MAIN("known defects", 10, NULL, NULL, versions_compare_by_number,
           a_failure_is_named_only_under_the_setting_of_the_defect,
-          each_defect_has_a_section_and_a_case, the_advice_names_only_settings_that_are_off)
+          a_defect_needs_both_its_failure_and_its_symptom, each_defect_has_a_section_and_a_case,
+          the_advice_names_only_settings_that_are_off)
