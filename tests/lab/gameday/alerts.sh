@@ -100,6 +100,7 @@ case_clock() {
 }
 
 case_stays() {
+    until_ok 60 is_found 'absent(min_over_time(up[30s]) == 0)' # an earlier freeze would fire the alert before the fault
     use_rules '$a\      - { alert: Stuck, expr: "min_over_time(up[30s]) == 0" }'
     scenario "$freeze, for: until-alert" 'checks: { alerts: { ended-within: 3s } }'
     run 1 "$work/scenario.yaml"
