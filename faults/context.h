@@ -58,6 +58,7 @@ struct fault_context {
     enum status (*power)(void *argument, const char *word, const char *node, int64_t deadline_ns,
                          struct error *err);
     void *argument;
+    bool in_advance; /* supported() is asked before the run, which may yet start the target */
     bool power_cuts; /* it knows the word cut, which a topology may leave out */
     /*
      * Where inject() tells, when it knows, the boot time from which nothing of this node's

@@ -98,6 +98,7 @@ static enum status fault_supported(const struct method_call *call, json_t **ret_
     struct candidate candidate = {0};
 
     TRY(read_candidate(arena, call, request->fault, request->params, "probe", &candidate, err));
+    candidate.context.in_advance = request->in_advance;
     enum permission_use use = candidate.fault->executor == EXECUTE_NODE ? USE_CHANGE : USE_SERVE;
     enum status status = permission_of_run(call->state_folder, call->session, use, err);
     if (status == STATUS_OK)

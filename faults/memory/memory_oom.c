@@ -141,8 +141,8 @@ static enum status there_is_one(struct arena *arena, const struct fault_context 
 {
     struct fault_params present = *params;
 
-    /* An idle server has no backend until the workload starts. */
-    if (strcmp(params->process, pg_class_name(PG_BACKEND)) == 0)
+    /* The workload brings the backends, and an earlier step may start any other child. */
+    if (context->in_advance && !is_named(params))
         present.process = pg_class_name(PG_POSTMASTER);
     enum status status = find_chosen(arena, context, &present, ret_id, err);
     if (status != STATUS_NOT_FOUND)

@@ -63,7 +63,7 @@ static enum status ask_host(struct arena *arena, const struct ha *ha, const stru
     if (step->fault->executor == EXECUTE_POWER)
         json_object_set_new(params, "node", json_string(node->name));
     TRY(CLUSTER_CALL(arena, ha->cluster, agent->name, fault_supported, ASK_MS, &reply, err,
-                     .fault = step->fault->name, .params = {params}));
+                     .fault = step->fault->name, .params = {params}, .in_advance = true));
     return fault_check_answer(reply->source.json, err);
 }
 

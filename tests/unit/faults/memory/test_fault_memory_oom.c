@@ -214,18 +214,28 @@ START_TEST(a_node_without_the_victim_cannot_do_it)
 }
 END_TEST
 
-START_TEST(an_idle_server_supports_the_kill_of_a_backend)
+START_TEST(a_child_need_not_run_before_the_run)
 {
-    OWNED_JSON json_t *values = drive_params(fault, "{'process': 'backend'}");
+    static const char *const absent[] = {"{'process': 'backend'}", "{'process': 'startup'}",
+                                         "{'process': 'archive-command'}",
+                                         "{'process': 'walreceiver'}"};
+    struct fault_context before = context;
     struct process_id backend;
     struct error err = {0};
 
+    before.in_advance = true;
     ck_assert_int_eq(process_identify(PQbackendPID(session), &backend, &err), STATUS_OK);
     PQfinish(session);
     session = NULL;
     ck_assert_int_eq(process_wait_gone(backend, deadline_in_ms(READY_MS), &err), STATUS_OK);
-    ck_assert_msg(fault_call_supported(fault, &context, values, &err) == STATUS_OK, "%s",
-                  err.message);
+    for (size_t i = 0; i < sizeof absent / sizeof absent[0]; i++) {
+        OWNED_JSON json_t *values = drive_params(fault, absent[i]);
+
+        ck_assert_int_eq(fault_call_supported(fault, &context, values, &err), STATUS_UNSUPPORTED);
+        ck_assert_msg(fault_call_supported(fault, &before, values, &err) == STATUS_OK, "%s",
+                      err.message);
+    }
+    drive_expect_unsupported(fault, &before, "{'process': 'named', 'name': 'nobody'}", "nobody");
 }
 END_TEST
 
@@ -262,7 +272,7 @@ int main(void)
                             8);
         tcase_add_test(real, who_was_killed_instead_is_named);
         tcase_add_test(real, a_node_without_the_victim_cannot_do_it);
-        tcase_add_test(real, an_idle_server_supports_the_kill_of_a_backend);
+        tcase_add_test(real, a_child_need_not_run_before_the_run);
         tcase_add_test(real, an_injection_that_was_cut_short_is_undone);
     } else
         printf("not run with a real server: %s\n", skip_reason);

@@ -66,7 +66,7 @@ START_TEST(a_fault_that_a_possible_target_cannot_do_is_refused_in_the_preflight)
 
     for (size_t i = 0; i < 3; i++) {
         sim_prepare("", "method: [{ fault: cpu.burn, target: { role: standby }, for: 2s }]\n");
-        SIM_RULE(.method = "fault.supported", .node = nodes[i],
+        SIM_RULE(.method = "fault.supported", .node = nodes[i], .params = "{'in_advance':true}",
                  .reply = "{'supported':false, 'reason':'no cgroup', 'hint':'Mount one.'}");
         if (i == 2) { /* the primary */
             ASSERT_PASSES();
