@@ -155,6 +155,9 @@ static void rule_replacement(const struct memory *memory, const struct ha_state 
     else if (waits_for_itself(facts))
         rule(ruling, DECIDE_FAIL_OVER, primary,
              "the primary is running but cannot write: a commit is waiting for %s", facts->event);
+    else if (facts->reconnecting)
+        rule(ruling, DECIDE_WAIT, primary, "waiting up to %lld ms for the standbys to reconnect",
+             (long long) facts->recovery_ms);
     else
         rule(ruling, DECIDE_FAIL_OVER, primary,
              "the primary is running but cut off: its quorum did not acknowledge a commit");
@@ -198,6 +201,12 @@ static bool is_recovering(const struct ha_member *member)
 {
     return member->server.refusal != NULL &&
            strcmp(member->server.refusal, PG_CANNOT_CONNECT_NOW) == 0;
+}
+
+bool decide_interrupted(const struct memory *memory, const struct ha_state *state)
+{
+    return is_recovering(ha_member_of(state, memory->primary)) ||
+           decide_able(memory, state) < demanded(memory, state);
 }
 
 void decide_failover(const struct memory *memory, const struct ha_state *state,

@@ -30,6 +30,7 @@ struct facts {
     int64_t starting_ms; /* for how long the primary's server was seen up without accepting */
     int64_t silent_ms;   /* how long that is borne when it does not say why */
     int64_t recovery_ms; /* how long when it says that it recovers (SQLSTATE 57P03) */
+    bool reconnecting;   /* decide_interrupted() held in this outage, less than recovery_ms ago */
     bool writes_known;   /* clients write and have stopped; false: nobody writes */
     bool writes_again;   /* they had, and went on while the members were asked */
     bool allow_loss;
@@ -48,6 +49,8 @@ const struct ha_member *decide_deposed(const struct memory *memory, const struct
 /* Commits wait for no standby, and those that run are behind and have received nothing since. */
 bool decide_unheard(const struct memory *memory, const struct ha_state *before,
                     const struct ha_state *now);
+/* The primary is in crash recovery, or has too few standbys: replication must start again. */
+bool decide_interrupted(const struct memory *memory, const struct ha_state *state);
 /* Members of the sets in force that could acknowledge: they accept, and follow. */
 size_t decide_able(const struct memory *memory, const struct ha_state *state);
 

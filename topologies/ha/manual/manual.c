@@ -328,6 +328,7 @@ static enum status attend_calm(struct runbook *runbook, struct error *err)
     struct fencing fencing;
 
     runbook->alarmed = false;
+    runbook->interrupted_ns = 0;
     forget_said(runbook);
     if (clock_boot_ns() - runbook->looked_ns <
         pace_poll_ms(runbook->ha->pace, every_ms) * NS_PER_MS)

@@ -62,6 +62,7 @@ struct runbook {
     int64_t looked_ns;      /* last look at all members */
     int64_t accepted_ns;    /* last look at which the primary accepted */
     int64_t starting_ns;    /* since when its server is up without accepting; 0: not */
+    int64_t interrupted_ns; /* last look of this outage at which decide_interrupted(); 0: none */
     int64_t io_error_ns;    /* since when logins fail with an I/O error; 0: not */
     int64_t start_stall_ms; /* a server that starts may stand still for so long */
     bool alarmed;           /* this outage has been told */

@@ -616,6 +616,10 @@ enum status runbook_act(struct runbook *runbook, const struct ha_state *state, b
 
     if (runbook->starting_ns > 0)
         facts.starting_ms = (clock_boot_ns() - runbook->starting_ns) / NS_PER_MS;
+    if (decide_interrupted(&runbook->memory, state))
+        runbook->interrupted_ns = clock_boot_ns();
+    facts.reconnecting = runbook->interrupted_ns > 0 &&
+                         !deadline_passed(runbook->interrupted_ns + facts.recovery_ms * NS_PER_MS);
     decide_failover(&runbook->memory, state, &facts, &ruling);
     if (ruling.decision == DECIDE_PROBE) {
         TRY(probe_primary(runbook, state, &facts, err));

@@ -181,6 +181,43 @@ START_TEST(a_partitioned_primary_is_asked_for_a_commit_and_fenced)
 }
 END_TEST
 
+/* Afterward all servers accept connections, but no standby acknowledges a commit. */
+static void interrupt_replication(bool by_crash)
+{
+    for (size_t i = 0; i < 3; i++)
+        model[i].accepting = (i == 0) != by_crash;
+    model[0].refusal = by_crash ? "57P03" : NULL;
+    model[0].cut = true;
+    attend_for(2500);
+    for (size_t i = 0; i < 3; i++)
+        model[i].accepting = true;
+    model[0].refusal = NULL;
+}
+
+/* A standby runs restore_command before it connects again. */
+START_TEST(standbys_are_given_time_to_reconnect)
+{
+    for (int by_crash = 0; by_crash < 2; by_crash++) {
+        interrupt_replication(by_crash);
+        attend_for(5000);
+        model[0].cut = false;
+        attend_for(500);
+        ck_assert_uint_eq(times_told("ha.fence"), 0);
+    }
+    model[0].cut = true; /* another outage, which that does not excuse */
+    attend_for(3000);
+    ck_assert_uint_eq(times_told("ha.fence"), 1);
+}
+END_TEST
+
+START_TEST(standbys_that_never_reconnect_are_a_failover)
+{
+    interrupt_replication(false);
+    attend_for(13000);
+    ck_assert_ptr_nonnull(strstr(told("ha.fence")->text, "cut off"));
+}
+END_TEST
+
 static void refuse_test_commits(int times)
 {
     SIM_RULE(.node = "n1", .method = "postgres.quorum-wait", .times = times,
@@ -513,4 +550,5 @@ TEST_MAIN("ha manual", 30, setup, end_scene, it_begins_with_votes_and_an_open_en
           a_promotion_that_failed_is_asked_for_again_of_the_same_node,
           a_promotion_whose_answer_was_lost_is_noticed, a_second_primary_is_fenced_at_once,
           without_load_a_dead_primary_is_still_noticed, an_abort_is_passed_on,
+          standbys_are_given_time_to_reconnect, standbys_that_never_reconnect_are_a_failover,
           one_refused_login_decides_nothing, a_primary_that_stays_without_slots_is_replaced)
