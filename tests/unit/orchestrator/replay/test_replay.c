@@ -419,6 +419,7 @@ static void expect_replayed_ending(enum end_kind kind)
     ck_assert_int_eq(again->hold_ms, written->steps[0].hold_ms);
     ck_assert_int_eq(again->pause_ms, written->steps[0].pause_ms);
     ck_assert_int_eq(again->outage_ms, written->steps[0].outage_ms);
+    replay_done(&replay);
 }
 
 START_TEST(every_end_condition_is_recorded_and_replayed)
