@@ -6,6 +6,8 @@
 #
 # While a server has no free connection slot, pg_up stays 1 on the connection that the exporter
 # keeps. Newer exporters lose the metrics for which they connect anew; since 0.20, that is nearly all.
+# If the slots fill before the exporter has connected, as after a restart, pg_up is 0. For a primary,
+# PostgresNoPrimary then fires instead of PostgresConnectionSlots.
 #
 # There is no rule for commits that wait for a standby, since postgres_exporter 0.11 exports no wait
 # events. PostgresStandbyGone fires once such a standby has disconnected.

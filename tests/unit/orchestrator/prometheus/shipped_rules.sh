@@ -121,6 +121,9 @@ case_archive_off() {
 }
 
 case_slots() {
+    # The rule needs the connection that each exporter keeps, which a restart of the server has ended.
+    until_ok 30 is_true "count(DISTINCT application_name) = ${#exporters[@]} FROM pg_stat_activity
+        WHERE usename = 'exporter' AND backend_start < now() - interval '2 s'"
     for _ in {1..45}; do # more than there are slots, since an exporter holds one for moments
         "$pg_bin/psql" -XU app -c 'SELECT pg_sleep(600)' &>/dev/null &
         sleep 0.1
@@ -159,8 +162,8 @@ targets=
 for cluster in "${!exporters[@]}"; do
     for name in primary standby; do
         address=127.0.0.1:$(free_port)
-        DATA_SOURCE_NAME="host=$PGHOST port=${port[$name]} user=exporter dbname=postgres sslmode=disable" "${exporters[$cluster]}" \
-            --extend.query-path=docs/alert-queries.yaml "--web.listen-address=$address" &>"$work/$cluster-$name.log" &
+        DATA_SOURCE_NAME="host=$PGHOST port=${port[$name]} user=exporter dbname=postgres sslmode=disable application_name=$cluster" \
+            "${exporters[$cluster]}" --extend.query-path=docs/alert-queries.yaml "--web.listen-address=$address" &>"$work/$cluster-$name.log" &
         targets+="{ labels: { cluster: $cluster }, targets: ['$address'] }, "
     done
 done
