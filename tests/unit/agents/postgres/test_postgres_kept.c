@@ -57,7 +57,8 @@ static void setup(void)
 
 static void teardown(void)
 {
-    must_shell("findmnt -rno TARGET | grep ^%s/ | sort -r | xargs -r umount -l", fixture->folder);
+    call("postgres.fence", NULL);
+    must_shell("findmnt -rno TARGET | grep ^%s/ | sort -r | xargs -r umount", fixture->folder);
     postgres_fixture_free(fixture);
 }
 
