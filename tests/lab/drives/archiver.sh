@@ -3,6 +3,7 @@
 # tier: full
 # takes: 1400 s
 # limit: 3000 s
+# alone: it measures rates, and its bursts must write 16 MiB of WAL a second
 # An archiver that is too slow, blocked, or whose failures are hidden, against a healthy one.
 #
 # usage: tests/lab/drives/archiver.sh BUILD [CASE...]
