@@ -272,6 +272,18 @@ static enum status preview(struct certification *self, struct dry_run *runs, str
     return STATUS_OK;
 }
 
+static enum status confirm(const struct certification *self, const struct dry_run *runs,
+                           struct error *err)
+{
+    const struct certification_options *options = self->options;
+    OWNED_BUFFER struct buffer text = BUFFER(REPORT_BYTES);
+
+    if (!preview_erasures(&self->sequence, options->topology, runs, &text))
+        return STATUS_OK;
+    fputs(buffer_text(&text), stderr);
+    return options->confirm(options->runs.argument, err);
+}
+
 static enum status run_remaining(struct certification *self, struct error *err)
 {
     struct dry_run *expected = arena_array(self->arena, self->entries.count + 1, sizeof *expected);
@@ -281,6 +293,7 @@ static enum status run_remaining(struct certification *self, struct error *err)
         fprintf(stderr, "resuming; %zu of %zu scenarios of the profile %s are finished\n", kept,
                 self->entries.count, self->sequence.name);
     TRY(preview(self, expected, err));
+    TRY(confirm(self, expected, err));
     for (size_t i = 0; i < self->entries.count; i++) {
         const struct entry *entry = &self->entries.items[i];
 

@@ -19,6 +19,8 @@ struct certification_options {
     struct sequence_options runs;
     /* STATUS_REFUSED if an orchestrator is still connected; gets `runs.argument`. */
     enum status (*require_idle)(void *argument, const char *run, struct error *err);
+    /* Follows the preview if a scenario will run; an error ends the certification. Likewise. */
+    enum status (*confirm)(void *argument, struct error *err);
 };
 
 /*

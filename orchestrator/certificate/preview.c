@@ -8,6 +8,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/certificate/promises.h"
 #include "orchestrator/certificate/render.h"
+#include "orchestrator/scenario/data_risk.h"
 
 /* As if every scenario passed that can run. */
 static struct entries at_best(struct arena *arena, const struct entries *entries,
@@ -103,4 +104,39 @@ void preview_text(const struct entries *entries, const struct dry_run *runs, str
             !isfinite(gib) ? "load.wal-rate in the topology would tell how much WAL they write"
             : gib > 0      ? arena_printf(arena, "up to about %.1f GiB of WAL", ceil(gib * 10) / 10)
                            : "no load is stated, so only the scenarios' own workloads write WAL"));
+}
+
+static bool put_erasures(struct arena *arena, const struct scenario *scenario, struct buffer *out)
+{
+    bool any = false;
+
+    for (size_t i = 0; i < scenario->step_count; i++) {
+        const struct step *step = &scenario->steps[i];
+
+        if (!risk_erases(step) || step->lack != NULL)
+            continue;
+        certificate_line(out, "will erase",
+                         arena_printf(arena, "%s: the data of %s", scenario->name,
+                                      target_text(arena, &step->target)));
+        any = true;
+    }
+    return any;
+}
+
+bool preview_erasures(const struct sequence *sequence, const struct topology *topology,
+                      const struct dry_run *runs, struct buffer *out)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    bool any_runs = false, any_erases = false;
+
+    for (size_t i = 0; i < sequence->wanted; i++) {
+        if (runs[i].scenario == NULL || runs[i].obstacle != NULL)
+            continue;
+        any_runs = true;
+        any_erases |= put_erasures(
+            arena, scenario_resolve(arena, sequence->planned[i].scenario, topology, NULL), out);
+    }
+    if (any_runs && !any_erases)
+        certificate_line(out, "will erase", "no member's data");
+    return any_runs;
 }

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: MIT */
 /* `ordeal certify` */
+#include <poll.h>
+#include <unistd.h>
+
 #include "lib/base/owned.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/certificate/certification.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/cli/files.h"
+#include "orchestrator/deploy/consent.h"
 #include "orchestrator/reports/report.h"
 
-enum { DAYS_DEFAULT = 90, DAYS_MAX = 3650 };
+enum { DAYS_DEFAULT = 90, DAYS_MAX = 3650, ANSWER_POLL_MS = 50 };
 
 struct certifying {
     struct arena *arena;
@@ -34,6 +38,23 @@ static enum status require_idle(void *argument, const char *run, struct error *e
     const struct certifying *self = argument;
 
     return files_require_idle(self->arena, self->options.topology, run, err);
+}
+
+/* A question on a redirected stderr would not be seen. Ctrl-C is blocked, so it is polled for. */
+static enum status confirm(void *argument, struct error *err)
+{
+    const struct certifying *self = argument;
+
+    if (invocation_flag(self->invocation, "yes") || !isatty(STDIN_FILENO) || !isatty(STDERR_FILENO))
+        return STATUS_OK;
+    consent_print_question(
+        arena_printf(self->arena, "Inject these faults into %s?", self->options.topology->name));
+    while (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, 0) == 0)
+        if (engine_take_signal(ANSWER_POLL_MS)) {
+            fputc('\n', stderr);
+            return error_set(err, STATUS_ABORTED, "interrupted; nothing was changed");
+        }
+    return consent_read_answer(err);
 }
 
 /* ---- the command line ---- */
@@ -114,7 +135,8 @@ static int run_certify(const struct invocation *invocation)
                               .invocation = invocation,
                               .options = {.days = DAYS_DEFAULT,
                                           .runs = {.prepare = options_of_run, .argument = &self},
-                                          .require_idle = require_idle}};
+                                          .require_idle = require_idle,
+                                          .confirm = confirm}};
     struct certificate certificate;
     struct error err = {0};
     int exit_code = EXIT_INTERNAL;
@@ -147,6 +169,10 @@ static const struct command_option options[] = {
     {.name = "retry",
      .help = "run the inconclusive and unsupported scenarios in DIR again; the certificate shows "
              "every attempt"},
+    {.name = "yes",
+     .group = FOR_CONSENT,
+     .letter = 'y',
+     .help = "on a terminal, do not ask before the first fault"},
     OPTION_PRODUCTION,
     OPTION_RISK_ALL_DATA,
     {.name = "json", .group = FOR_OUTPUT, .help = "print certificate.json instead of the summary"},
@@ -158,20 +184,22 @@ const struct command command_certify = {
     .name = "certify",
     .arguments = "",
     .summary = "run a profile and issue a signed certificate",
-    .text = "Runs the profile and writes certificate.json, its Ed25519 signature certificate.sig "
-            "and certificate.html and certificate.md into DIR, with the runs as evidence. `ordeal "
-            "verify` "
-            "checks them.\n\n"
-            "The certificate says PASS (exit code 0), FAIL (1) or INCOMPLETE (2). It is incomplete "
-            "if a part or a stated promise was not tested, unless --without waives it. A waived "
-            "part's scenarios are not run, and the certificate signs who waived what, and why. A "
-            "cluster with asynchronous "
-            "replication fails, whatever its topology promises, and the test makes it lose "
-            "commits.\n\n"
-            "After an interruption, the same command resumes: it keeps the finished scenarios, "
-            "including those that failed, and cleans up and repeats the interrupted one. It "
-            "refuses if the cluster, the topology or the profile has changed. After an upgrade, it "
-            "also repeats the scenarios that have changed.",
+    .text =
+        "Runs the profile and writes certificate.json, its Ed25519 signature certificate.sig "
+        "and certificate.html and certificate.md into DIR, with the runs as evidence. `ordeal "
+        "verify` "
+        "checks them. Before the first fault, it says what it will erase, and asks if it runs on a "
+        "terminal.\n\n"
+        "The certificate says PASS (exit code 0), FAIL (1) or INCOMPLETE (2). It is incomplete "
+        "if a part or a stated promise was not tested, unless --without waives it. A waived "
+        "part's scenarios are not run, and the certificate signs who waived what, and why. A "
+        "cluster with asynchronous "
+        "replication fails, whatever its topology promises, and the test makes it lose "
+        "commits.\n\n"
+        "After an interruption, the same command resumes: it keeps the finished scenarios, "
+        "including those that failed, and cleans up and repeats the interrupted one. It "
+        "refuses if the cluster, the topology or the profile has changed. After an upgrade, it "
+        "also repeats the scenarios that have changed.",
     .options = options,
     .run = run_certify,
 };

@@ -62,13 +62,15 @@ void changes_print(const struct changes *changes)
     fflush(stdout);
 }
 
-enum status consent_ask(const char *question, bool yes, struct error *err)
+void consent_print_question(const char *question)
+{
+    fprintf(stderr, "\n%s [y/N] ", question);
+}
+
+enum status consent_read_answer(struct error *err)
 {
     char answer[64];
 
-    if (yes)
-        return STATUS_OK;
-    fprintf(stderr, "\n%s [y/N] ", question);
     if (fgets(answer, sizeof answer, stdin) == NULL) {
         fputc('\n', stderr);
         error_set(err, STATUS_REFUSED, "no answer; nothing was changed");
@@ -79,6 +81,14 @@ enum status consent_ask(const char *question, bool yes, struct error *err)
     if (strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0)
         return STATUS_OK;
     return error_set(err, STATUS_REFUSED, "cancelled; nothing was changed");
+}
+
+enum status consent_ask(const char *question, bool yes, struct error *err)
+{
+    if (yes)
+        return STATUS_OK;
+    consent_print_question(question);
+    return consent_read_answer(err);
 }
 
 static const char *who(struct arena *arena)

@@ -233,6 +233,22 @@ START_TEST(a_manager_that_would_stay_down_is_warned_of)
 }
 END_TEST
 
+START_TEST(the_preview_names_what_will_be_erased)
+{
+    sim_prepare("", "method: [{ fault: node.erase, target: { role: primary } }]\n");
+    const struct sequence sequence = {
+        .wanted = 1, .planned = &(struct planned_part){.scenario = sim_run.options.scenario}};
+
+    for (int possible = 0; possible < 2; possible++) {
+        OWNED_BUFFER struct buffer text = BUFFER(4096);
+        const struct dry_run run = {.scenario = json_null(), .obstacle = possible ? NULL : "no"};
+
+        ck_assert_int_eq(preview_erasures(&sequence, sim_run.topology, &run, &text), possible);
+        ck_assert_int_eq(strstr(buffer_text(&text), "the data of role primary") != NULL, possible);
+    }
+}
+END_TEST
+
 START_TEST(a_kill_of_patroni_needs_patroni)
 {
     prepare("", "method: [{ fault: process.kill, target: { role: primary, process: patroni } }]\n");
@@ -244,4 +260,5 @@ TEST_MAIN("where possible", 60, NULL, sim_remove, they_stand_for_no_other_part,
           what_a_host_cannot_or_may_not_do_is_unsupported, a_dcs_member_must_be_spare_and_a_target,
           a_switchover_needs_a_manager_that_accepts_it, a_marked_backup_is_passed_over,
           that_restore_gets_no_generated_load, an_unmarked_backup_is_known_by_its_run,
-          a_kill_of_patroni_needs_patroni, a_manager_that_would_stay_down_is_warned_of)
+          a_kill_of_patroni_needs_patroni, a_manager_that_would_stay_down_is_warned_of,
+          the_preview_names_what_will_be_erased)
