@@ -25,6 +25,7 @@
 #include "lib/base/version.h"
 #include "lib/os/host_lookup.h"
 #include "lib/os/own_process.h"
+#include "lib/os/process.h"
 #include "lib/pg/pg_secrets.h"
 #include "lib/rpc/relay.h"
 
@@ -294,6 +295,7 @@ int main(int argc, char **argv)
         return printf("ordeald %s\n", ordeal_version) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
     add_tools_to_path(arena);
     pg_secrets_learn_own();
+    process_use_reapers();
     if (argc == 2 && strcmp(argv[1], "--undo") == 0)
         return run_undo();
     if (argc == 2 && strcmp(argv[1], "--check-login") == 0)

@@ -95,7 +95,10 @@ enum status power_call(void *argument, const char *word, const char *node, int64
     const char *instant = arena_printf(arena, "%" PRId64, power->at_ns);
     for (size_t i = 0; i < count; i++)
         argv[i] = replaced(arena, replaced(arena, program[i], of_node, node), of_instant, instant);
-    const struct process_spec spec = {.argv = argv, .timeout_ms = deadline_left_ms(deadline_ns)};
+    /* The command `on` may leave a virtual machine running as its child. */
+    const struct process_spec spec = {.argv = argv,
+                                      .timeout_ms = deadline_left_ms(deadline_ns),
+                                      .service = strcmp(word, "on") == 0};
     enum status status = spec.timeout_ms == 0
                              ? error_set(err, STATUS_TIMEOUT, "the deadline has already passed")
                              : process_run(&spec, NULL, err);

@@ -178,7 +178,7 @@ enum status ledger_writer_open(const char *path, const struct ledger_header *hea
         abort();
     *writer = (struct ledger_writer){.fd = -1,
                                      .notify = -1,
-                                     .flusher = {0, -1},
+                                     .flusher = {.pidfd = -1},
                                      .position = LEDGER_HEADER_SIZE,
                                      .window_end = LEDGER_HEADER_SIZE};
     enum status status = make_file(writer, path, header, err);

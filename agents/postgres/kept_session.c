@@ -30,7 +30,7 @@ enum {
 };
 
 static const char request_name[] = ".state-is-slow";
-static struct process child = {0, -1};
+static struct process child = {.pidfd = -1};
 
 static int open_spool(const struct session *session)
 {
@@ -157,7 +157,7 @@ void kept_session_stop(void)
 {
     if (child.pid != 0)
         process_kill(&child);
-    child = (struct process){0, -1};
+    child = (struct process){.pidfd = -1};
 }
 
 void kept_session_start(const struct session *session, const char *query)
@@ -172,7 +172,7 @@ void kept_session_start(const struct session *session, const char *query)
     OWNED_FD int listener = open_socket(session, spool, true);
     struct work work = {.session = session, .query = query, .listener = listener};
     if (listener >= 0 && process_fork(serve, &work, &child, NULL) != STATUS_OK)
-        child = (struct process){0, -1}; /* jobs go on logging in by themselves */
+        child = (struct process){.pidfd = -1}; /* jobs go on logging in by themselves */
 }
 
 /* ---- jobs ---- */

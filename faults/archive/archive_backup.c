@@ -99,7 +99,7 @@ static enum state watch(const struct undo_record *record, struct process *archiv
 
     while (board->numbers[BOARD_READ_BYTES] < record->after_bytes && poll(&ended, 1, PACE_MS) <= 0)
         board->numbers[BOARD_READ_BYTES] = read_by_others(&record->burden);
-    kill(-archiver->pid, SIGKILL);
+    process_abort(archiver);
     if (process_reap(archiver, deadline_in_ms(REAP_MS), &how, NULL) != STATUS_OK)
         return RUNNING;
     board->numbers[BOARD_EXIT_CODE] = WIFEXITED(how) ? WEXITSTATUS(how) : 128 + WTERMSIG(how);

@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -70,8 +71,9 @@ static _Noreturn void look_up_and_exit(const char *host, int fd)
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *list = NULL;
     struct answer answer = {.problem = "the host name has no usable address"};
-    int code = getaddrinfo(host, NULL, &hints, &list);
 
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    int code = getaddrinfo(host, NULL, &hints, &list);
     if (code != 0)
         snprintf(answer.problem, sizeof answer.problem, "%s",
                  code == EAI_SYSTEM ? strerror(errno) : gai_strerror(code));

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -24,6 +25,7 @@
 #include "lib/os/owner.h"
 #include "lib/os/process.h"
 #include "lib/os/program_output.h"
+#include "lib/os/reaper.h"
 #include "lib/os/sandbox.h"
 
 enum { MIB = 1024 * 1024, OUTPUT_MAX = 16 * MIB, ERRORS_MAX = MIB };
@@ -41,6 +43,7 @@ struct child_plan {
     char **environment;
     int input, output, errors; /* descriptors for 0, 1 and 2 */
     int report;                /* write end: errno and step of a failed start */
+    int lifeline;              /* the reaper's end, or -1 without a reaper */
     pid_t parent;
 };
 
@@ -48,6 +51,19 @@ struct start_failure {
     int errnum;
     char step[32];
 };
+
+static bool uses_reapers;
+
+void process_use_reapers(void)
+{
+    uses_reapers = true;
+}
+
+/* In a sandbox and under a user load's supervisor, a PID namespace ends all descendants. */
+static bool needs_reaper(const struct process_spec *spec)
+{
+    return uses_reapers && !spec->service && spec->sandbox == NULL && getpid() != 1;
+}
 
 void process_result_done(struct process_result *result)
 {
@@ -169,15 +185,26 @@ static bool parent_is_gone(pid_t parent)
     return seen != parent && seen != 0;
 }
 
-static _Noreturn void child_runs(const struct child_plan *plan)
+static void child_reaper(struct child_plan *plan)
+{
+    if (plan->lifeline >= 0 && (plan->parent = reaper_insert(plan->lifeline)) < 0)
+        child_fails(plan, "could not start its reaper");
+}
+
+/* A reaper keeps the agent's privileges, except in a container, whose processes can see it. */
+static _Noreturn void child_runs(struct child_plan *plan)
 {
     own_signals_reset();
     if (plan->spec->service)
         setsid();
     else
         setpgid(0, 0);
+    if (plan->container == NULL)
+        child_reaper(plan);
     child_filter(plan);
     child_identity(plan);
+    if (plan->container != NULL)
+        child_reaper(plan);
     /* after setuid(), which clears it */
     if (!plan->spec->service) {
         prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -241,13 +268,19 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
                                struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    int ends[2];
+    int ends[2], lifeline[2] = {-1, -1};
 
     TRY(plan->spec->container != 0
             ? container_open(arena, plan->spec->container, plan->spec->sandbox != NULL,
                              &plan->container, err)
             : look_up_user(plan, err));
     build_environment(plan, arena);
+    if (needs_reaper(plan->spec) &&
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, lifeline) != 0)
+        return error_system(err, "could not create a socket pair");
+    OWNED_FD int ours = lifeline[0];
+    OWNED_FD int theirs = lifeline[1];
+    plan->lifeline = theirs;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return error_system(err, "could not create a pipe");
     OWNED_FD int report = ends[0];
@@ -274,8 +307,19 @@ static enum status start_child(struct child_plan *plan, struct process *ret_proc
         waitpid(pid, NULL, 0);
         return status;
     }
+    if (ours >= 0)
+        process.lifeline = take_fd(&ours);
     *ret_process = process;
     return STATUS_OK;
+}
+
+static void forget(struct process *process)
+{
+    if (process->pidfd >= 0)
+        close(process->pidfd);
+    if (process->lifeline > 0)
+        close(process->lifeline);
+    *process = (struct process){.pidfd = -1};
 }
 
 enum status process_start(const struct process_spec *spec, struct process *ret_process,
@@ -386,7 +430,7 @@ static void enforce_deadline(struct run *run)
         run->left = run->killed;
         run->killed = true;
         run->next_ns = now + KILL_GRACE_MS * NS_PER_MS;
-        kill(-run->process.pid, SIGKILL);
+        process_abort(&run->process);
     }
 }
 
@@ -488,7 +532,7 @@ static enum status run_captured(const struct process_spec *spec, struct process_
         int wait_status = SIGKILL; /* of one that is left */
         while (!run.left && waitpid(run.process.pid, &wait_status, 0) < 0 && errno == EINTR)
             ;
-        close(run.process.pidfd);
+        forget(&run.process);
         status = conclude(spec, result, wait_status, err);
     }
     close_end(&run.input), close_end(&run.output), close_end(&run.errors);
@@ -565,22 +609,28 @@ enum status process_reap(struct process *process, int64_t deadline_ns, int *ret_
         struct pollfd fd = {.fd = process->pidfd, .events = POLLIN};
         poll(&fd, 1, deadline_left_ms(deadline_ns));
     }
-    close(process->pidfd);
-    *process = (struct process){.pidfd = -1};
+    forget(process);
     if (ret_wait != NULL)
         *ret_wait = wait_status;
     return STATUS_OK;
+}
+
+void process_abort(const struct process *process)
+{
+    if (process->lifeline > 0) {
+        shutdown(process->lifeline, SHUT_RDWR);
+        return;
+    }
+    kill(-process->pid, SIGKILL);
+    kill(process->pid, SIGKILL);
 }
 
 void process_kill(struct process *process)
 {
     if (process->pid <= 0)
         return;
-    kill(-process->pid, SIGKILL);
-    kill(process->pid, SIGKILL);
+    process_abort(process);
     while (waitpid(process->pid, NULL, 0) < 0 && errno == EINTR)
         ;
-    if (process->pidfd >= 0)
-        close(process->pidfd);
-    *process = (struct process){.pidfd = -1};
+    forget(process);
 }

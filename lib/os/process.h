@@ -71,9 +71,16 @@ MUST_CHECK enum status process_run(const struct process_spec *spec,
                                    struct process_result *ret_result, struct error *err);
 
 struct process {
-    pid_t pid;
-    int pidfd; /* readable when it has ended; owned by the caller */
+    pid_t pid;    /* of the program or of its reaper */
+    int pidfd;    /* readable when it has ended; owned by the caller */
+    int lifeline; /* to its reaper, or 0; closed when it is reaped */
 };
+
+/*
+ * From now on, each program that this process or its forked children start has a reaper
+ * (lib/os/reaper.h), unless it is a service. What it has started then ends with it.
+ */
+void process_use_reapers(void);
 
 /* Start and return at once; the caller waits on pidfd and reaps with process_reap(). */
 MUST_CHECK enum status process_start(const struct process_spec *spec, struct process *ret_process,
@@ -94,7 +101,9 @@ MUST_CHECK enum status process_fork(int (*run)(void *), void *argument, struct p
 /* Wait until the deadline and reap; STATUS_TIMEOUT leaves it running. */
 MUST_CHECK enum status process_reap(struct process *process, int64_t deadline_ns, int *ret_wait,
                                     struct error *err);
-/* SIGKILL its process group and reap; safe on {0, -1}. */
+/* SIGKILL its process group. Do not use kill() for that: it would hit only the reaper. */
+void process_abort(const struct process *process);
+/* The same, and reap; safe on {.pidfd = -1}. */
 void process_kill(struct process *process);
 
 /* A process of anybody's, exactly: start time in clock ticks since boot (proc(5), stat field 22).

@@ -258,7 +258,7 @@ static int cancel_child(void *argument)
 static void cancel_statement(PGconn *connection)
 {
     PGcancel *cancel = PQgetCancel(connection);
-    struct process child = {0, -1};
+    struct process child = {.pidfd = -1};
     int wait_status = 0;
 
     if (cancel == NULL)

@@ -118,7 +118,7 @@ static double cost_ms(int64_t least)
 /* With all of their processor time and the storm's connections alone it would be twice as much. */
 START_TEST(logins_of_others_are_not_the_storms)
 {
-    struct process others = {0, -1};
+    struct process others = {.pidfd = -1};
     double alone = cost_ms(40);
 
     ck_assert_int_eq(process_fork(come_and_go, NULL, &others, NULL), STATUS_OK);
