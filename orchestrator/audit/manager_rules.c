@@ -5,6 +5,7 @@
 #include "lib/protocol/kept_copy.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/promise.h"
+#include "orchestrator/base/hint.h"
 
 static double seconds(int64_t ms)
 {
@@ -271,7 +272,7 @@ const struct audit_rule manager_rules[] = {
      .severity = AUDIT_REFUSAL,
      .preflight = true,
      .why = "The agent must be able to log in to PostgreSQL on every database node.",
-     .fix = "Start or repair PostgreSQL on that node, then try again.",
+     .fix = HINT_MEMBER_DOWN,
      .check = postgres_down},
     {.id = "unhealthy",
      .access = WITH_EITHER,

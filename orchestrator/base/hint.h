@@ -10,6 +10,13 @@
 
 /* Follows the cause of a fault's undo that has failed. */
 #define HINT_GIVE_UP "If the undo cannot succeed, give it up with `ordeal recover --accept`."
+/* Follows advice about a member that is down. Started as it is, it may be a second primary. */
+#define HINT_FORMER_PRIMARY                                                                        \
+    "A former primary must come back as a standby: through its HA manager, pg_rewind or a new "    \
+    "base backup."
+#define HINT_MEMBER_DOWN                                                                           \
+    "If a run has left it down, run `ordeal recover RUN`. Otherwise repair "                       \
+    "it. " HINT_FORMER_PRIMARY
 
 /* Adds "-t FILE" to each such command in backquotes. Returns `text` if it or `file` is NULL. */
 const char *hint_with_topology(struct arena *arena, const char *text, const char *file);

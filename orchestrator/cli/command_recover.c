@@ -10,6 +10,7 @@
 #include "orchestrator/cli/recover_actions.h"
 #include "orchestrator/cli/recover_audit.h"
 #include "orchestrator/cli/recover_kept.h"
+#include "orchestrator/cli/recover_members.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/sequence.h"
 #include "orchestrator/record/record.h"
@@ -152,27 +153,45 @@ static bool has_other_release(struct arena *arena, const struct topology *topolo
     return other;
 }
 
-/* `finished`: a run whose tables are dropped too, or NULL. Its directory stays as it is. */
-static enum status recover_nodes(struct arena *arena, const struct invocation *invocation,
-                                 const struct topology *topology, const struct record *finished,
-                                 int *ret_exit_code, struct error *err)
+/* `ret_run`: the run that is in progress, or NULL. */
+static enum status undo_everywhere(struct arena *arena, const struct invocation *invocation,
+                                   const struct topology *topology, bool *ret_clean,
+                                   const char **ret_run, struct error *err)
 {
     struct cluster *cluster = NULL;
-    const char *run = NULL;
 
-    /* First, because the undo of an erase waits for the members to be rebuilt. */
-    TRY(recover_kept_start(arena, topology, finished, invocation_option(invocation, "start-from"),
-                           invocation_flag(invocation, "risk-all-data"), err));
     TRY(files_look(arena, topology, "recover", &cluster, err));
     const struct undoing undoing = {arena, topology, cluster,
                                     invocation_flag(invocation, "if-idle"),
                                     invocation_flag(invocation, "accept")};
     enum status status = spare_live_run(&undoing, err);
-    bool clean = status == STATUS_OK && recover_each(&undoing);
+    *ret_clean = status == STATUS_OK && recover_each(&undoing);
     if (status == STATUS_OK)
-        status = files_find_run(cluster, topology, arena, &run, err);
+        status = files_find_run(cluster, topology, arena, ret_run, err);
     cluster_free(cluster);
-    TRY(status);
+    return status;
+}
+
+/* `finished`: a run whose members are repaired and whose tables are dropped too, or NULL. */
+static enum status recover_nodes(struct arena *arena, const struct invocation *invocation,
+                                 const struct topology *topology, const struct record *finished,
+                                 int *ret_exit_code, struct error *err)
+{
+    const char *run = NULL;
+    bool clean = false;
+
+    /* First, because the undo of an erase waits for the members to be rebuilt. */
+    TRY(recover_kept_start(arena, topology, finished, invocation_option(invocation, "start-from"),
+                           invocation_flag(invocation, "risk-all-data"), err));
+    TRY(undo_everywhere(arena, invocation, topology, &clean, &run, err));
+    if (run == NULL && finished != NULL && !invocation_flag(invocation, "accept") &&
+        !has_other_release(arena, topology)) {
+        bool healthy = recover_members(arena, topology, finished);
+
+        if (healthy && !clean) /* an undo may have needed a node's boot or its rebuild */
+            TRY(undo_everywhere(arena, invocation, topology, &clean, &run, err));
+        clean &= healthy;
+    }
     if (run != NULL) {
         printf("run %s is in progress; it checks its nodes for leftovers when it ends\n", run);
     } else {
@@ -235,11 +254,13 @@ static enum status recover_died(struct arena *arena, const struct invocation *in
     return sequence_write_reports(&sequence, err);
 }
 
-static bool ended_unclean(const struct record *record)
+/* A run whose recovery has timed out may have failed with every node clean. */
+static bool left_something(const struct record *record)
 {
     const struct event_run_end *end = RECORD_LAST(record, run_end);
 
-    return record->complete && end != NULL && !end->clean;
+    return record->complete && end != NULL &&
+           (!end->clean || RECORD_LAST(record, recovery_timeout) != NULL);
 }
 
 static enum status recover_recorded(struct arena *arena, const struct invocation *invocation,
@@ -264,9 +285,9 @@ static enum status recover_recorded(struct arena *arena, const struct invocation
                record->start->run);
         return recover_nodes(arena, invocation, topology, NULL, ret_exit_code, err);
     }
-    if (status == STATUS_OK && !ended_unclean(record) && !(record->complete && starts))
+    if (status == STATUS_OK && !left_something(record) && !(record->complete && starts))
         status = recover_died(arena, invocation, topology, record, ret_exit_code, err);
-    if (status == STATUS_OK && (ended_unclean(record) || starts))
+    if (status == STATUS_OK && (left_something(record) || starts))
         status = recover_finished(arena, invocation, topology, record, ret_exit_code, err);
     if (status != STATUS_OK && topology != NULL)
         hint_add_topology(err, topology->file);
@@ -347,7 +368,7 @@ const struct command command_recover = {
     .arguments = "[RUN]",
     .minimum = 0,
     .maximum = 1,
-    .summary = "undo all faults and report leftovers, or finish a dead run",
+    .summary = "undo all faults and report leftovers, or finish or repair a run",
     .text =
         "Without RUN, every agent undoes all faults in its journal, including those of a run "
         "in progress unless --if-idle is given. If no run is in progress, Ordeal then "
@@ -364,9 +385,10 @@ const struct command command_recover = {
         "workload's tables and checks every node for leftovers. All of this is added to the "
         "run's journal and reported. The exit code is 3 if every node is confirmed clean, and "
         "5 otherwise.\n\n"
-        "If that run has finished with exit code 5, its verdict and its directory stay as they "
-        "are. "
-        "Ordeal drops its tables and otherwise acts as without RUN.\n\n"
+        "If that run has finished with exit code 5, or before its cluster had recovered, its "
+        "verdict and its reports stay as they are. Ordeal repairs the members (with `ha: manual`) "
+        "or waits for them, drops the run's tables and otherwise acts as without RUN. The exit "
+        "code is 0 if the members are healthy and every node is clean, and 5 otherwise.\n\n"
         "The exit code is also 5 while the undo of an action is owed, until --undo has run it "
         "or --accept is given. For a connection string, Ordeal handles only these undos.",
     .options = options,

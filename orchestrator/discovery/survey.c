@@ -82,8 +82,8 @@ static struct shared_fact shared_fact(struct arena *arena, const struct found_ho
          arena_printf(arena, "Start %s on every member, and run this command again.", titles)},
         {"data directories", host->server->data,
          inner != NULL ? same_volume
-                       : "A topology has one data directory for all members. Start the servers "
-                         "with the same path, "
+                       : "A topology has one data directory for all members. Give the servers "
+                         "the same path, "
                          "which may be a symbolic link."},
         {"data directories in their containers", inner != NULL ? inner : "", same_volume},
         {"program directories", host->server->bin,

@@ -6,6 +6,7 @@
 #include "lib/data/json.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/discovery/node_access.h"
 #include "orchestrator/discovery/survey_state.h"
 
@@ -58,7 +59,8 @@ static enum status no_server(const struct found_host *host, struct error *err)
         error_hint(err, CONTAINER_URL_HINT);
     } else {
         error_set(err, STATUS_NOT_FOUND, "PostgreSQL is not running on %s", host->destination);
-        error_hint(err, "Start it and run this command again. Ordeal tests only healthy clusters.");
+        error_hint(err, "Ordeal tests only healthy clusters, so bring it back and run this command "
+                        "again. " HINT_FORMER_PRIMARY);
     }
     return err->code;
 }

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/base/owned.h"
+#include "lib/base/quote.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/exit_code.h"
@@ -210,6 +211,15 @@ static enum status report(const struct engine *engine, struct result *result, st
     return report_deliver(result, options->quiet ? NULL : format, err);
 }
 
+/* Only under the built-in failover does nothing else bring the members back. */
+static void advise_repair(struct arena *arena, const struct engine *engine)
+{
+    if (engine->stage != STAGE_UNTOUCHED && !engine->recovered && engine->ha.kept.node == NULL &&
+        engine->ha.driver->resume != NULL)
+        fprintf(stderr, "ordeal: to repair the members, run `ordeal recover %s`\n",
+                quote_shell(arena, engine->options->folder));
+}
+
 int engine_report(const struct engine *engine)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -225,6 +235,7 @@ int engine_report(const struct engine *engine)
         if (engine->reason.hint[0] != '\0')
             fprintf(stderr, "  hint: %s\n", engine->reason.hint);
     }
+    advise_repair(arena, engine);
     enum status status = result_evaluate(arena, engine->options->folder, &result, &error);
     if (status == STATUS_OK)
         status = report(engine, result, &error);

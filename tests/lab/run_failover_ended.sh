@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 60 s
+# takes: 80 s
 # A run that ends in the middle of a failover brings the cluster back: asked to by a signal, it does so itself; killed, its
 # work is done by `ordeal recover RUN`. Without the run's directory, `ordeal recover` lets standbys follow again that the
 # runbook had switched off, or says that it cannot.
@@ -45,6 +45,25 @@ asked() { # PHASE SIGNAL
     add_row "$1" "$2" 3 "$(seconds_since "$ended")"
 }
 
+# The second signal comes when the former primary is still down.
+hurried() {
+    local old pid
+    old=$(primary) run=$work/hurried
+    "$ordeal" run "$scenario" -t "$topology" -o "$run" >"$run.out" 2>"$run.err" &
+    pid=$!
+    until_ok 60 grep -q '"ha.promote"' "$run/journal.ndjson"
+    kill -INT "$pid" && kill -TERM "$pid"
+    expect 5 wait "$pid"
+    grep -q "run \`ordeal recover $run\`" "$run.err" || fail "$(cat "$run.err")"
+    cp "$run/journal.ndjson" "$work/journal"
+    expect 0 "$ordeal" recover "$run"
+    says "$old +following n. again"
+    back
+    [ "$(primary)" != "$old" ] || fail "$old is the primary again"
+    cmp "$run/journal.ndjson" "$work/journal" || fail "the finished run was changed"
+    report_says 5 '^NOT RECOVERED'
+}
+
 # The standbys are switched off, the primary is dead, and the operator starts it by hand.
 switched_off() {
     local old
@@ -67,5 +86,6 @@ switched_off() {
 
 killed promote
 asked fence INT
+hurried
 switched_off
 for row in "${table[@]}"; do echo "table: $row"; done

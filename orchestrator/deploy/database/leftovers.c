@@ -2,6 +2,7 @@
 /* Confirms that each member has replayed the removal of the roles and the database. */
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 
@@ -111,8 +112,10 @@ void leftovers_report(struct database_plan *plan)
             error_set(error, STATUS_FAILED, "%s", host->leftovers);
             error_detail(error,
                          "the agent is stopped; its files and the password files stay for now");
-            error_hint(error, "Start the member and let it catch up. If it has diverged, rebuild "
-                              "it, as with `patronictl reinit`. Then run undeploy again.");
+            error_hint(
+                error,
+                "Let the member catch up as a standby. If it has diverged, rebuild "
+                "it, as with `patronictl reinit`. Then run undeploy again. " HINT_FORMER_PRIMARY);
         }
     }
 }

@@ -7,6 +7,7 @@
 #include "lib/os/container.h"
 #include "lib/os/host_lookup.h"
 #include "lib/pg/pg_production.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/deploy/database/plan.h"
 #include "orchestrator/discovery/node_access.h"
 
@@ -133,7 +134,9 @@ static void read_servers(struct database_plan *plan, bool needs_servers)
             node_json(plan->arena, &commands[i], &host->server, &error) == STATUS_OK)
             continue;
         if (error.code == STATUS_NOT_FOUND)
-            error_hint(&error, "Start it, or correct database.data in the topology.");
+            error_hint(
+                &error,
+                "Bring it back, or correct database.data in the topology. " HINT_FORMER_PRIMARY);
         if (needs_servers)
             host_fail(host, &error, NULL);
         else

@@ -176,8 +176,8 @@ static void guess_missing(struct describing *describing)
         draft_guess(describing->draft, "nodes", "%s", left_out->items[i]);
     if (slots.count > 0)
         draft_guess(describing->draft, "nodes",
-                    "the primary has unused replication slots (%s); if a member is down, start it "
-                    "and run `ordeal init --update`",
+                    "the primary has unused replication slots (%s); if a member is down, bring it "
+                    "back as a standby and run `ordeal init --update`",
                     text_list_join(describing->arena, &slots, ", "));
     if (describing->member_count == 1)
         draft_guess(describing->draft, "nodes",

@@ -19,7 +19,7 @@ struct missing_member {
     const char *rebuild; /* how to rebuild it */
     const char *primary; /* or NULL */
     bool erased;
-    bool catching_up;
+    bool catching_up, replaced;
 };
 
 struct member_errors_run {
@@ -55,8 +55,22 @@ static const char *rebuild_text(struct engine *engine, const struct ha_state *st
                         quote_shell(engine->arena, node->application_name));
 }
 
-static const char *repair_by_state(const struct ha_member *member)
+/* Started as it is, it would be a second primary. */
+static bool is_replaced(const struct ha_state *state, const struct ha_member *member)
 {
+    bool replaced = false;
+
+    for (size_t i = 0; i < state->count; i++)
+        replaced |= state->members[i].primary || state->members[i].timeline > member->timeline;
+    return replaced && !member->running && !member->erased && !member->server.in_recovery;
+}
+
+#define REJOIN "make it a standby through its HA manager, `ordeal recover RUN` or pg_rewind"
+
+static const char *repair_by_state(const struct ha_state *state, const struct ha_member *member)
+{
+    if (role_is_stopping(member) && is_replaced(state, member))
+        return "end it with `pg_ctl stop -m immediate`, and " REJOIN;
     if (role_is_stopping(member))
         return "end it with `pg_ctl stop -m immediate`, and start it unless its HA manager does";
     return member->server.replay_paused ? "resume its replay" : NULL;
@@ -83,10 +97,10 @@ void member_errors_note(struct engine *engine, const struct ha_state *state,
 
         if (member != NULL && cluster_connected(engine->cluster, node->name))
             LIST_ADD(engine->arena, self->missing, .node = node->name,
-                     .repair = repair_by_state(member),
+                     .repair = repair_by_state(state, member),
                      .rebuild = rebuild_text(engine, state, node), .erased = member->erased,
                      .primary = state->primary != NULL ? state->primary->name : NULL,
-                     .catching_up = is_catching_up(member));
+                     .catching_up = is_catching_up(member), .replaced = is_replaced(state, member));
     }
 }
 
@@ -137,6 +151,9 @@ static void journal_repair(struct engine *engine, const struct missing_member *m
                              ? "let it catch up from the archive, or speed up its restore_command"
                              : log_cause_repair(&cause);
 
+    if (member->replaced)
+        repair =
+            cause.sign == NULL ? REJOIN : arena_printf(engine->arena, "%s, and " REJOIN, repair);
     /* The member's log has the error, but the file is the primary's. */
     if (member->primary != NULL && strcmp(member->primary, member->node) != 0 &&
         strstr(cause.text, "pg_hba.conf") != NULL) {

@@ -66,6 +66,7 @@ struct runbook {
     int64_t io_error_ns;    /* since when logins fail with an I/O error; 0: not */
     int64_t start_stall_ms; /* a server that starts may stand still for so long */
     bool alarmed;           /* this outage has been told */
+    bool recalled;          /* its knowledge is from a journal, and may be old */
     size_t said_count;
     struct said *said; /* of this outage */
     size_t care_count;
@@ -121,6 +122,13 @@ void runbook_note(struct runbook *runbook);
 /* Know what that event told. */
 MUST_CHECK enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
                                       const json_t *event, struct error *err);
+/*
+ * After runbook_recall(), before each repair. STATUS_CONFLICT if there has been another promotion,
+ * and its primary is not the only one that runs: the newest data may then be anywhere. Otherwise
+ * marks the members that were primaries meanwhile as deposed.
+ */
+MUST_CHECK enum status runbook_heed_changes(struct runbook *runbook, const struct ha_state *state,
+                                            struct error *err);
 
 /* ---- layout ---- */
 

@@ -4,6 +4,7 @@
  * and could not be asked any more: a process that ends the run of one that died begins with it.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -77,7 +78,9 @@ static enum status heed_primary(struct runbook *runbook, const struct ha_state *
 
     if (primary == NULL)
         return STATUS_OK;
-    if (primary->timeline < runbook->memory.timeline) {
+    if (primary->timeline < runbook->memory.timeline ||
+        (primary->timeline == runbook->memory.timeline &&
+         primary->node != runbook->memory.primary)) {
         error_set(err, STATUS_REFUSED,
                   "%s is the only primary, on timeline %u, but was replaced by %s on timeline %u: "
                   "both nodes are left unchanged",
@@ -85,9 +88,65 @@ static enum status heed_primary(struct runbook *runbook, const struct ha_state *
                   runbook->memory.timeline);
         return STATUS_REFUSED;
     }
-    if (runbook->stage == STAGE_PROMOTING && primary->node != runbook->chosen) {
+    if ((runbook->stage == STAGE_PROMOTING && primary->node != runbook->chosen) ||
+        (runbook->stage == STAGE_OPENING && primary->timeline > runbook->memory.timeline)) {
         runbook->stage = STAGE_CALM;
         runbook_care(runbook, primary->node)->patient.deposed = false;
+    }
+    return STATUS_OK;
+}
+
+/* Its server is down, and would be a primary if it were started. */
+static bool would_lead(const struct ha_member *member)
+{
+    return member->reachable && !member->running && !member->erased && !member->server.in_recovery;
+}
+
+static enum status require_one_cluster(const struct ha_state *state, struct error *err)
+{
+    const struct ha_member *first = NULL;
+
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+
+        if (member->erased || member->server.system_identifier == NULL)
+            continue;
+        if (first == NULL)
+            first = member;
+        if (strcmp(first->server.system_identifier, member->server.system_identifier) != 0)
+            return error_set(
+                err, STATUS_CONFLICT,
+                "%s and %s have the data of different clusters, so no member is changed",
+                first->node->name, member->node->name);
+    }
+    return STATUS_OK;
+}
+
+enum status runbook_heed_changes(struct runbook *runbook, const struct ha_state *state,
+                                 struct error *err)
+{
+    const struct memory *memory = &runbook->memory;
+    const struct ha_member *primary = ha_primary(state);
+    const struct topology_node *chosen = runbook->stage != STAGE_CALM ? runbook->chosen : NULL;
+    bool served = primary != NULL && primary->timeline >= memory->timeline;
+    uint32_t timeline = served ? primary->timeline : memory->timeline;
+
+    if (!runbook->recalled || runbook->ha->kept.node != NULL)
+        return STATUS_OK;
+    TRY(require_one_cluster(state, err));
+    if (chosen != NULL)
+        timeline = MAX(timeline, ha_member_of(state, chosen)->timeline);
+    for (size_t i = 0; i < state->count; i++) {
+        const struct ha_member *member = &state->members[i];
+        bool *deposed = &runbook_care(runbook, member->node)->patient.deposed;
+        bool known = *deposed || member->node == memory->primary || member->node == chosen;
+
+        if (member->timeline > timeline || (!served && !known && would_lead(member)))
+            return error_set(
+                err, STATUS_CONFLICT,
+                "%s shows a promotion that came after the run, so no member is changed",
+                member->node->name);
+        *deposed |= served && would_lead(member);
     }
     return STATUS_OK;
 }
@@ -115,5 +174,6 @@ enum status runbook_recall(struct runbook *runbook, const struct ha_state *state
         TRY(place_recall(runbook->arena, state, &state->members[i], saved.places,
                          &runbook->cares[i].place, err));
     runbook->accepted_ns = clock_boot_ns();
+    runbook->recalled = true;
     return heed_primary(runbook, state, err);
 }

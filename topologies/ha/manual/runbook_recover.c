@@ -296,8 +296,10 @@ static enum status pass(struct runbook *runbook, int64_t deadline_ns, bool *ret_
     bool slots_right;
 
     TRY(runbook_poll(runbook, arena, &state, err));
+    TRY(runbook_heed_changes(runbook, &state, err));
     TRY(settle_primary(runbook, &state, deadline_ns, err));
     TRY(runbook_poll(runbook, arena, &state, err));
+    TRY(runbook_heed_changes(runbook, &state, err));
     if (runbook->ha->kept.node != NULL) {
         error_set(why, STATUS_FAILED, "%s",
                   runbook->ha->kept.complete
