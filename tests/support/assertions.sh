@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154
 # What test scripts share: assertions on commands, whose output they keep in $work, and cases; sourced.
+. tests/support/environment.sh
 . tests/support/reports.sh
 
 fail() {

@@ -5,6 +5,8 @@ host=$(mktemp -d -p /var/tmp)
 holder=
 
 in_host() { # COMMAND...: as root, in a directory that has nothing of Ordeal
+    local http_proxy
+    http_proxy=$(with_proxies printenv http_proxy) || true
     nsenter --target "$holder" --mount --uts env -i --chdir=/home DEBIAN_FRONTEND=noninteractive HOME=/root \
         PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
         ${http_proxy:+"http_proxy=$http_proxy"} "$@"

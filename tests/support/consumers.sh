@@ -4,7 +4,7 @@
 . tests/support/patroni.sh
 
 installed() { # TARGET...: of make
-    make --silent --no-print-directory "$@" >"$work/installed" 2>&1 || skip "$(tail -n 2 "$work/installed")"
+    with_proxies make --silent --no-print-directory "$@" >"$work/installed" 2>&1 || skip "$(tail -n 2 "$work/installed")"
 }
 
 lab_down() { expect 0 "$ordeal" lab down --name "$lab"; }

@@ -7,7 +7,7 @@ is_member() { patronictl list -f tsv | grep -qE "pg-03.*$1"; } # PATTERN of its 
 
 # Patroni gets its default timing. Both standbys are synchronous, so that either can take over.
 machine_up() {
-    PACKAGES=qemu-system-x86 scripts/install-packages
+    PACKAGES=qemu-system-x86 with_proxies scripts/install-packages
     STAGING_MACHINE=yes staging_up
     expect 0 patronictl edit-config --force -q -s synchronous_node_count=2 -s ttl=30 -s loop_wait=10 -s retry_timeout=10
     staging snapshot pg-03 >"$work/before"

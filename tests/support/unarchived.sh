@@ -2,7 +2,6 @@
 # shellcheck shell=bash disable=SC2154
 # For tests on the staging cluster of the shape unarchived; sourced after staging.sh.
 command -v wal-g >/dev/null || skip "WAL-G is not installed: docs/wal-g.md"
-export AWS_EC2_METADATA_DISABLED=true
 config=/etc/wal-g.yaml
 data=/var/lib/postgresql/$pg_version/staging
 

@@ -5,7 +5,8 @@
 # alone: it limits the time of a login
 # A clean switchover passes behind each kind of endpoint, ROUNDS times (default 1), and harms nobody.
 # The soak has HAProxy, Pgpool-II, a host list and a session pool.
-[ $$ -eq 1 ] || make --silent pgpool || exit
+. tests/support/environment.sh
+[ $$ -eq 1 ] || with_proxies make --silent pgpool || exit
 . tests/support/url_cases.sh "$1" transaction + haproxy pgpool direct session -- "${@:2}"
 
 # The numbers of free connections vary.

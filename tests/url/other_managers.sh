@@ -8,7 +8,8 @@
 #
 # With `timed`, the managers keep their default timing, and an independent client must see the same
 # outages. That is the method of docs/measurements.md, and needs an idle host.
-[ $$ -eq 1 ] || make --silent managers || exit
+. tests/support/environment.sh
+[ $$ -eq 1 ] || with_proxies make --silent managers || exit
 . tests/support/url.sh "$1"
 client_table='CREATE TABLE independent(); GRANT INSERT ON independent TO app'
 timed=${2-}

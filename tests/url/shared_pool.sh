@@ -5,7 +5,8 @@
 # alone: it limits the time of a login
 # Ordeal leaves room in a pool that the application uses.
 # The soak has a limit on clients, a PgBouncer that is full or nearly so from the start, and an aborted run.
-[ $$ -eq 1 ] || make --silent pgpool || exit
+. tests/support/environment.sh
+[ $$ -eq 1 ] || with_proxies make --silent pgpool || exit
 . tests/support/url_cases.sh "$1" half-full fills-up pgpool + nearly-full client-limit full aborted -- "${@:2}"
 
 sessions() { admin 1 "SELECT count(*) FROM pg_stat_activity WHERE $1"; } # CONDITION

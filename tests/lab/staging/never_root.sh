@@ -5,7 +5,6 @@
 # No program of the cluster runs as root, or in root's group, during init, deploy, doctor, a run with an archive,
 # verify -t and undeploy. The stand-ins are those of tests/support/external/shapes/stand-ins.sh.
 . tests/support/staging.sh "$1"
-export AWS_EC2_METADATA_DISABLED=true
 calls=$root/shared/calls
 
 # Since the last step, Ordeal has called these stand-ins. The cluster's and the test's calls have other cgroups.

@@ -3,6 +3,7 @@
 # tier: fast
 # ordeal-s3 against a server that checks every signature and can misbehave, and, where it is installed, against versitygw.
 set -euo pipefail
+. tests/support/environment.sh
 build=$1
 work=$(mktemp -d)
 server=

@@ -7,7 +7,7 @@ build=$1
 work=$(mktemp -d)
 server=
 trap 'kill $server 2>/dev/null || true; rm -rf "$work"' EXIT
-export AWS_EC2_METADATA_DISABLED=true
+. tests/support/environment.sh
 
 fail() {
     echo "FAIL: $*"
