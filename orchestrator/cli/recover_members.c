@@ -68,12 +68,13 @@ static enum status require_unused(const struct record *record, const struct ha_s
 {
     const char *name = member->node->name;
     const struct event_member *seen = last_seen(record, name);
+    const struct event_ha_memory *memory = RECORD_LAST(record, ha_memory);
 
     if (member->server.unconfirmed)
         return error_set(err, STATUS_CONFLICT, "%s has the data of an unfinished restore", name);
     if (state->primary_count == 0 && !member->running && !member->server.in_recovery &&
         seen != NULL && seen->role == MEMBER_DOWN && seen->lsn != 0 && member->lsn > seen->lsn &&
-        strcmp(name, RECORD_LAST(record, ha_memory)->primary) != 0)
+        memory != NULL && strcmp(name, memory->primary) != 0)
         return error_set(err, STATUS_CONFLICT, "%s has been a primary since the run", name);
     return STATUS_OK;
 }

@@ -122,11 +122,7 @@ void runbook_note(struct runbook *runbook);
 /* Know what that event told. */
 MUST_CHECK enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
                                       const json_t *event, struct error *err);
-/*
- * After runbook_recall(), before each repair. STATUS_CONFLICT if there has been another promotion,
- * and its primary is not the only one that runs: the newest data may then be anywhere. Otherwise
- * marks the members that were primaries meanwhile as deposed.
- */
+/* After that: marks later former primaries as deposed. STATUS_CONFLICT if no repair is safe. */
 MUST_CHECK enum status runbook_heed_changes(struct runbook *runbook, const struct ha_state *state,
                                             struct error *err);
 

@@ -122,12 +122,14 @@ static enum status require_one_cluster(const struct ha_state *state, struct erro
     return STATUS_OK;
 }
 
+/* After another promotion whose primary is not the only one up, the newest data may be anywhere. */
 enum status runbook_heed_changes(struct runbook *runbook, const struct ha_state *state,
                                  struct error *err)
 {
     const struct memory *memory = &runbook->memory;
     const struct ha_member *primary = ha_primary(state);
-    const struct topology_node *chosen = runbook->stage != STAGE_CALM ? runbook->chosen : NULL;
+    const struct ha_member *chosen =
+        runbook->stage != STAGE_CALM ? ha_member_of(state, runbook->chosen) : NULL;
     bool served = primary != NULL && primary->timeline >= memory->timeline;
     uint32_t timeline = served ? primary->timeline : memory->timeline;
 
@@ -135,11 +137,11 @@ enum status runbook_heed_changes(struct runbook *runbook, const struct ha_state 
         return STATUS_OK;
     TRY(require_one_cluster(state, err));
     if (chosen != NULL)
-        timeline = MAX(timeline, ha_member_of(state, chosen)->timeline);
+        timeline = MAX(timeline, chosen->timeline);
     for (size_t i = 0; i < state->count; i++) {
         const struct ha_member *member = &state->members[i];
         bool *deposed = &runbook_care(runbook, member->node)->patient.deposed;
-        bool known = *deposed || member->node == memory->primary || member->node == chosen;
+        bool known = *deposed || member == ha_member_of(state, memory->primary) || member == chosen;
 
         if (member->timeline > timeline || (!served && !known && would_lead(member)))
             return error_set(
