@@ -10,6 +10,7 @@ struct fault_peer {
     const char *name, *address;
     const char *application_name; /* as a standby, and as a member of its HA manager */
     bool dcs;                     /* it has the role dcs */
+    bool lacks_database;          /* it does not have the role database */
 };
 
 /* The HA manager's REST API on each database node. Files lie on the nodes; NULL: not given. */

@@ -27,6 +27,14 @@ struct fault_archive {
     const json_t *back_up;     /* argv by which a database node makes a base backup */
     const json_t *show;        /* argv that prints the object named after it; NULL: there is none */
     const char *owner;         /* the user who runs it */
+    const char *push;          /* an archive_command that uses it */
+};
+
+/* The WAL of a stopped server whose volume's files are in another directory. */
+struct fault_old_wal {
+    const char *top, *files;
+    const char *const *env; /* of that server, up to NULL */
+    uint64_t fork_lsn;      /* where the primary's history leaves its own; 0: it does not */
 };
 
 struct fault_context {
@@ -84,6 +92,10 @@ struct fault_context {
      */
     enum status (*restart)(void *argument, int64_t deadline_ns, struct error *err);
     void *restart_argument;
+    /* Archives what that server had not, or else keeps it beside its data directory. */
+    enum status (*save_wal)(const struct fault_context *context, const struct fault_old_wal *wal,
+                            struct error *err);
+    bool copy_kept; /* for prepare(): another member is stopped, and keeps the last copy */
 
     /* fault.c sets these for each call: */
     struct arena *arena; /* lasts until the call has returned and its record is written */

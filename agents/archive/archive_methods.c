@@ -308,6 +308,7 @@ const struct method archive_methods[] = {
     {.name = "archive.switch", .timeout_ms = MINUTE, .call = switch_wal},
     {.name = "archive.backlog", .timeout_ms = MINUTE, .call = backlog},
     {.name = "archive.wal", .timeout_ms = HOUR, .call = sum_wal},
+    {.name = "archive.push", .timeout_ms = HOUR, .call = archive_push},
     {.name = "archive.scan", .timeout_ms = HOUR, .call = archive_scan},
     {.name = "archive.restore", .timeout_ms = HOUR, .call = archive_restore},
     {.name = "archive.trial", .timeout_ms = HOUR, .call = archive_trial},

@@ -17,6 +17,8 @@ MUST_CHECK enum status archive_needs(const struct method_call *call, json_t **re
                                      struct error *err);
 MUST_CHECK enum status archive_list(const struct method_call *call, json_t **ret_result,
                                     struct error *err);
+MUST_CHECK enum status archive_push(const struct method_call *call, json_t **ret_result,
+                                    struct error *err);
 MUST_CHECK enum status archive_scan(const struct method_call *call, json_t **ret_result,
                                     struct error *err);
 MUST_CHECK enum status archive_restore(const struct method_call *call, json_t **ret_result,

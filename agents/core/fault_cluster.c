@@ -5,20 +5,23 @@
 
 json_t *fault_peer_json(const struct fault_peer *peer)
 {
-    return json_pack("{s:s, s:s, s:s*, s:b}", "name", peer->name, "address", peer->address,
-                     "application_name", peer->application_name, "dcs", peer->dcs);
+    return json_pack("{s:s, s:s, s:s*, s:b, s:b}", "name", peer->name, "address", peer->address,
+                     "application_name", peer->application_name, "dcs", peer->dcs, "lacks_database",
+                     peer->lacks_database);
 }
 
 enum status fault_peer_read(const json_t *json, struct fault_peer *ret_peer, struct error *err)
 {
     struct fault_peer peer = {0};
-    int dcs = 0;
+    int dcs = 0, lacks_database = 0;
 
-    TRY(json_read(json, "peers", err, "{s:s, s:s, s?s, s?b !}", "name", &peer.name, "address",
-                  &peer.address, "application_name", &peer.application_name, "dcs", &dcs));
+    TRY(json_read(json, "peers", err, "{s:s, s:s, s?s, s?b, s?b !}", "name", &peer.name, "address",
+                  &peer.address, "application_name", &peer.application_name, "dcs", &dcs,
+                  "lacks_database", &lacks_database));
     if (peer.application_name == NULL)
         peer.application_name = peer.name;
     peer.dcs = dcs != 0;
+    peer.lacks_database = lacks_database != 0;
     *ret_peer = peer;
     return STATUS_OK;
 }

@@ -66,7 +66,8 @@ static enum status read_peers(struct session *session, const struct session_open
             .address = peer->address,
             .application_name =
                 peer->application_name != NULL ? peer->application_name : peer->name,
-            .dcs = peer->dcs};
+            .dcs = peer->dcs,
+            .lacks_database = peer->lacks_database};
     if (session_peer(session, session->node) == NULL)
         return error_set(err, STATUS_INVALID, "session.open: node '%s' is not among the peers",
                          session->node);

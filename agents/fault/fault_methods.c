@@ -186,6 +186,7 @@ static enum status prepare(struct arena *arena, const struct fault_order *order,
                        err));
     TRY(fault_check_settled(fault, candidate.params, order->hold_ms, err));
     candidate.context.own_session = sampler_session();
+    candidate.context.copy_kept = request->copy_kept;
     TRY(check_candidate(order->call, &candidate, fault->holds ? order->hold_ms : 0, err));
     TRY(fault_call_prepare(fault, &candidate.context, candidate.params, &record, err));
     *ret_json =

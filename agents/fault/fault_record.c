@@ -9,6 +9,7 @@
 #include "agents/core/fault_cluster.h"
 #include "agents/core/fault_database.h"
 #include "agents/fault/fault_restart.h"
+#include "agents/fault/fault_wal.h"
 #include "agents/guardian/journal.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -104,7 +105,8 @@ static const struct fault_archive *read_archive(struct arena *arena, const json_
                                       .backups = json_text(json, "backups", ""),
                                       .back_up = json_object_get(json, "back_up"),
                                       .show = json_object_get(json, "show"),
-                                      .owner = json_text(json, "owner", NULL)};
+                                      .owner = json_text(json, "owner", NULL),
+                                      .push = json_text(json, "push", "")};
     return json != NULL ? archive : NULL;
 }
 
@@ -130,6 +132,7 @@ enum status fault_context_read(struct arena *arena, const json_t *json, const ch
         .tunnels = json_object_get(json, "tunnels"),
         .peer_count = json_array_size(peers),
         .volume_count = json_object_size(volumes),
+        .save_wal = fault_wal_save,
     };
 
     if (context.node == NULL || context.control_address == NULL)

@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -25,12 +26,15 @@
 #include "lib/os/entries.h"
 #include "lib/os/work.h"
 #include "lib/pg/pg_entries.h"
+#include "lib/pg/pg_processes.h"
 
 #define FILES "files"
 #define FINAL "final"
 #define DRAFT "draft"
+#define ENVIRONMENT "environment"
+#define WAL_SAVED "wal-saved"
 
-enum { MODE_BITS = 07777, REPORT_MS = 1000 };
+enum { MODE_BITS = 07777, REPORT_MS = 1000, LOCK_POLL_MS = 20 };
 
 static const char *join(const struct erased_volume *volume, const char *directory, const char *name)
 {
@@ -97,6 +101,7 @@ enum status erased_volume_survey(const struct fault_context *context, const char
     return STATUS_OK;
 }
 
+/* Those that are inside the data directory are left out. */
 static struct texts directories_of(const struct erased_volume *volume)
 {
     const struct member_directories *member = volume->member;
@@ -105,21 +110,23 @@ static struct texts directories_of(const struct erased_volume *volume)
 
     if (member->data != NULL)
         LIST_ADD(arena, all, member->data);
-    if (member->wal != NULL)
+    if (member->wal != NULL && (member->data == NULL || !path_is_within(member->wal, member->data)))
         LIST_ADD(arena, all, member->wal);
     EACH (tablespace, member->tablespaces)
-        LIST_ADD(arena, all, *tablespace);
+        if (member->data == NULL || !path_is_within(*tablespace, member->data))
+            LIST_ADD(arena, all, *tablespace);
     return all;
 }
 
 static bool leads_to_member(const struct erased_volume *volume, const char *path)
 {
-    const struct texts all = directories_of(volume);
+    const struct member_directories *member = volume->member;
 
-    EACH (directory, all)
-        if (path_is_within(*directory, path))
+    EACH (tablespace, member->tablespaces)
+        if (path_is_within(*tablespace, path))
             return true;
-    return false;
+    return (member->data != NULL && path_is_within(member->data, path)) ||
+           (member->wal != NULL && path_is_within(member->wal, path));
 }
 
 static bool is_data(const struct erased_volume *volume, const char *directory, const char *name)
@@ -134,22 +141,35 @@ static bool is_data(const struct erased_volume *volume, const char *directory, c
             !choice_is(member->wal, path));
 }
 
-/* The data directory is the last to be set aside. */
+const char *erased_volume_main(const struct erased_volume *volume)
+{
+    return volume->member->data != NULL ? volume->member->data : volume->member->wal;
+}
+
+/* That directory is the last to be set aside, and the last to return. */
 bool erased_volume_has_member(const struct erased_volume *volume)
 {
-    const char *main = volume->member->data != NULL ? volume->member->data : volume->member->wal;
+    const char *main = erased_volume_main(volume);
 
     return main != NULL && !file_is_absent(erased_volume_path(volume, main));
 }
 
-bool erased_volume_is_refilled(const struct erased_volume *volume)
+/* The source of the rebuild goes on writing, so a quarter of the old size stays free beyond it. */
+bool erased_volume_has_room(const struct erased_volume *volume)
 {
     const struct texts all = directories_of(volume);
+    bool is_aside = erased_volume_has_member(volume);
+    int64_t old = 0, copied = 0;
+    struct statvfs info;
 
-    EACH (directory, all)
-        if (!file_is_absent(*directory) && strcmp(*directory, volume->top) != 0)
-            return true;
-    return false;
+    if (statvfs(volume->top, &info) != 0)
+        return false;
+    EACH (directory, all) {
+        old +=
+            entry_bytes(AT_FDCWD, is_aside ? erased_volume_path(volume, *directory) : *directory);
+        copied += is_aside ? entry_bytes(AT_FDCWD, *directory) : 0;
+    }
+    return (int64_t) (info.f_bavail * info.f_frsize) >= MAX(old - copied, 0) + old / 4;
 }
 
 /* ---- the directory ---- */
@@ -183,14 +203,60 @@ static enum status open_all(const struct erased_volume *volume, struct opened *o
                                                  : error_system(err, "could not open %s", path);
 }
 
+/* Without the main directory, no server starts and no HA manager rebuilds, so it comes last. */
 static enum status list(const struct erased_volume *volume, int fd, const char *directory,
-                        const char *const **ret_names, struct error *err)
+                        struct texts *ret_names, struct error *err)
 {
-    static const char *const none[] = {NULL};
-    const char *const *names = entry_names(volume->context->arena, fd, ".");
+    struct arena *arena = volume->context->arena;
+    const char *const *name = entry_names(arena, fd, ".");
+    const char *main = erased_volume_main(volume), *last = NULL;
 
-    *ret_names = names != NULL ? names : none;
-    return names != NULL ? STATUS_OK : error_system(err, "could not list %s", directory);
+    *ret_names = (struct texts){0};
+    if (name == NULL)
+        return error_system(err, "could not list %s", directory);
+    for (; *name != NULL; name++)
+        if (main != NULL && path_is_within(main, join(volume, directory, *name)))
+            last = *name;
+        else
+            LIST_ADD(arena, *ret_names, *name);
+    if (last != NULL)
+        LIST_ADD(arena, *ret_names, last);
+    return STATUS_OK;
+}
+
+static const char *own_file(const struct erased_volume *volume, const char *name)
+{
+    return join(volume, join(volume, volume->top, own_name(volume)), name);
+}
+
+/* Each of the texts is written with its terminating zero. */
+static enum status write_own_file(const struct erased_volume *volume, const char *name,
+                                  const char *const *texts, struct error *err)
+{
+    OPENED(opened);
+
+    TRY(open_all(volume, &opened, err));
+    OWNED_FD int fd = openat(opened.own, name, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    bool written = fd >= 0;
+    for (; written && texts != NULL && *texts != NULL; texts++)
+        written = file_write_all(fd, *texts, strlen(*texts) + 1);
+    if (!written || fsync(fd) != 0 || fsync(opened.own) != 0)
+        return error_system(err, "could not write %s", own_file(volume, name));
+    return STATUS_OK;
+}
+
+enum status erased_volume_lock(const struct erased_volume *volume, int *ret_fd, struct error *err)
+{
+    OPENED(opened);
+
+    TRY(open_all(volume, &opened, err));
+    while (opened.own >= 0 && flock(opened.own, LOCK_EX | LOCK_NB) != 0)
+        if (!wait_more(volume->context->deadline_ns, LOCK_POLL_MS))
+            return error_set(err, STATUS_TIMEOUT,
+                             "the old WAL of %s is being archived, or its old data deleted",
+                             volume->context->node);
+    *ret_fd = take_fd(&opened.own);
+    return STATUS_OK;
 }
 
 enum status erased_volume_sync(const struct erased_volume *volume, struct error *err)
@@ -201,17 +267,24 @@ enum status erased_volume_sync(const struct erased_volume *volume, struct error 
     return syncfs(top) == 0 ? STATUS_OK : error_system(err, "could not flush %s", volume->top);
 }
 
+/* For its archive_command, `files` will stand in for the top of the volume. */
 enum status erased_volume_create(const struct erased_volume *volume, struct error *err)
 {
+    const struct fault_context *context = volume->context;
     const char *path = join(volume, volume->top, own_name(volume));
+    pid_t server = context->data_directory != NULL ? pg_postmaster(context->data_directory) : 0;
+    struct stat top;
     OPENED(opened);
 
     if (mkdir(path, 0700) != 0)
         return error_system(err, "could not create %s", path);
     TRY(open_all(volume, &opened, err));
-    if (mkdirat(opened.own, FILES, 0700) != 0)
+    if (mkdirat(opened.own, FILES, 0700) != 0 || fstat(opened.top, &top) != 0 ||
+        fchownat(opened.own, FILES, top.st_uid, top.st_gid, 0) != 0 ||
+        fchmodat(opened.own, FILES, top.st_mode & MODE_BITS, 0) != 0)
         return error_system(err, "could not create a directory in %s", path);
-    return STATUS_OK;
+    return write_own_file(volume, ENVIRONMENT,
+                          server != 0 ? process_environment(context->arena, server) : NULL, err);
 }
 
 /* An empty file system has lost+found too. An earlier erase of the run still needs its files. */
@@ -226,124 +299,33 @@ static enum status set_aside(const struct erased_volume *volume, const struct op
     return STATUS_OK;
 }
 
-/* Until the data directory has gone, no HA manager rebuilds, and all can simply be put back. */
 enum status erased_volume_set_aside(const struct erased_volume *volume, struct error *err)
 {
-    const char *data = volume->member->data, *last = NULL;
-    const char *const *name;
+    struct texts names;
     OPENED(opened);
 
     TRY(open_all(volume, &opened, err));
-    TRY(list(volume, opened.top, volume->top, &name, err));
-    for (; *name != NULL; name++)
-        if (data != NULL && path_is_within(data, join(volume, volume->top, *name)))
-            last = *name;
-        else
-            TRY(set_aside(volume, &opened, *name, err));
-    return last != NULL ? set_aside(volume, &opened, last, err) : STATUS_OK;
+    TRY(list(volume, opened.top, volume->top, &names, err));
+    EACH (name, names)
+        TRY(set_aside(volume, &opened, *name, err));
+    return STATUS_OK;
 }
 
 bool erased_volume_is_final(const struct erased_volume *volume)
 {
-    return !file_is_absent(join(volume, join(volume, volume->top, own_name(volume)), FINAL));
+    return !file_is_absent(own_file(volume, FINAL));
 }
 
-enum status erased_volume_make_final(const struct erased_volume *volume, struct error *err)
+/* ---- the empty directories ---- */
+
+/* It gets its owner where only root can interfere, and before any other process can see it. */
+static bool create_directory(int own, int parent, const char *name, const struct stat *like)
 {
-    OPENED(opened);
-
-    TRY(open_all(volume, &opened, err));
-    OWNED_FD int fd = openat(opened.own, FINAL, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0 || fsync(fd) != 0 || fsync(opened.own) != 0)
-        return error_system(err, "could not write to %s/%s", volume->top, own_name(volume));
-    return STATUS_OK;
+    return (mkdirat(own, DRAFT, 0700) == 0 || errno == EEXIST) &&
+           fchownat(own, DRAFT, like->st_uid, like->st_gid, AT_SYMLINK_NOFOLLOW) == 0 &&
+           fchmodat(own, DRAFT, like->st_mode & MODE_BITS, 0) == 0 &&
+           (renameat2(own, DRAFT, parent, name, RENAME_NOREPLACE) == 0 || errno == EEXIST);
 }
-
-/* ---- deleting the member's data ---- */
-
-struct visit {
-    const struct erased_volume *volume;
-    bool deletes; /* or only measures */
-    int64_t bytes, removed, report_ns;
-};
-
-static void count_removed(void *argument)
-{
-    struct visit *visit = argument;
-    const struct fault_context *context = visit->volume->context;
-
-    KILL_POINT("while-deleting");
-    work_reached(++visit->removed);
-    if (context->advanced == NULL || !deadline_passed(visit->report_ns))
-        return;
-    visit->report_ns = deadline_in_ms(REPORT_MS);
-    enum status ignored = context->advanced(context->advanced_argument, &(struct error){0});
-    (void) ignored; /* a guardian that has heard nothing ends this process */
-}
-
-static enum status visit_entry(struct visit *visit, int fd, const char *path, struct error *err)
-{
-    const struct erased_volume *volume = visit->volume;
-
-    if (!visit->deletes)
-        visit->bytes += entry_bytes(fd, path_base(path));
-    else if (!entry_remove(fd, path_base(path), count_removed, visit))
-        return error_system(err, "could not delete %s", erased_volume_path(volume, path));
-    return STATUS_OK;
-}
-
-static enum status visit_data(struct visit *visit, int fd, const char *directory, struct error *err)
-{
-    const struct erased_volume *volume = visit->volume;
-    const char *const *name;
-
-    TRY(list(volume, fd, directory, &name, err));
-    for (; *name != NULL; name++) {
-        const char *path = join(volume, directory, *name);
-        OWNED_FD int inner = leads_to_member(volume, path) ? entry_open_directory(fd, *name) : -1;
-
-        if (is_data(volume, directory, *name))
-            TRY(visit_entry(visit, fd, path, err));
-        else if (inner >= 0)
-            TRY(visit_data(visit, inner, path, err));
-    }
-    return STATUS_OK;
-}
-
-static enum status visit_all(struct visit *visit, struct error *err)
-{
-    OPENED(opened);
-
-    TRY(open_all(visit->volume, &opened, err));
-    if (visit->deletes)
-        TRY(erased_volume_make_final(visit->volume, err));
-    return visit_data(visit, opened.files, visit->volume->top, err);
-}
-
-enum status erased_volume_delete_data(const struct erased_volume *volume, struct error *err)
-{
-    work_begin("deleting the member's old data", 0, "files");
-    return visit_all(&(struct visit){.volume = volume, .deletes = true}, err);
-}
-
-/* The source of the rebuild goes on writing, so a quarter of the old size stays free beyond it. */
-enum status erased_volume_make_room(const struct erased_volume *volume, struct error *err)
-{
-    const char *data = volume->member->data;
-    int64_t copied = data != NULL ? entry_bytes(AT_FDCWD, data) : 0;
-    struct visit old = {.volume = volume};
-    struct statvfs info;
-
-    if (statvfs(volume->top, &info) != 0)
-        return error_system(err, "could not read the free space of %s", volume->top);
-    TRY(visit_all(&old, err));
-    int64_t needed = MAX(old.bytes - copied, 0) + old.bytes / 4;
-    return (int64_t) (info.f_bavail * info.f_frsize) >= needed
-               ? STATUS_OK
-               : erased_volume_delete_data(volume, err);
-}
-
-/* ---- putting the files back ---- */
 
 /* A directory in its two places. */
 struct merge {
@@ -353,6 +335,151 @@ struct merge {
     int from, to;
     int own; /* the directory ordeal-aside.UID */
 };
+
+/* Only a directory that is blocked gets the old one's owner: another may have been put there. */
+static enum status unblock(const struct merge *at, struct error *err)
+{
+    struct stat old, new;
+
+    if (fstat(at->from, &old) != 0 || fstat(at->to, &new) != 0)
+        return error_system(err, "could not stat %s", at->path);
+    if ((new.st_mode &MODE_BITS) == BLOCKED_MODE && (fchown(at->to, old.st_uid, old.st_gid) != 0 ||
+                                                     fchmod(at->to, old.st_mode & MODE_BITS) != 0))
+        return error_system(err, "could not restore the owner of %s", at->path);
+    return STATUS_OK;
+}
+
+static enum status create_directories(const struct merge *at, bool blocked, struct error *err)
+{
+    const struct erased_volume *volume = at->volume;
+    struct texts names;
+
+    TRY(list(volume, at->from, at->path, &names, err));
+    EACH (name, names) {
+        const char *path = join(volume, at->path, *name);
+        bool is_main = choice_is(erased_volume_main(volume), path);
+        struct stat like = {.st_mode = BLOCKED_MODE};
+
+        if (!leads_to_member(volume, path) || is_data(volume, at->path, *name))
+            continue;
+        OWNED_FD int from = entry_open_directory(at->from, *name);
+        if (from < 0 || (!is_main && fstat(from, &like) != 0) ||
+            !create_directory(at->own, at->to, *name, &like))
+            return error_system(err, "could not create %s", path);
+        OWNED_FD int to = entry_open_directory(at->to, *name);
+        const struct merge inner = {volume, at->hold, path, from, to, at->own};
+        if (!is_main)
+            TRY(create_directories(&inner, blocked, err));
+        else if (!blocked)
+            TRY(unblock(&inner, err));
+    }
+    return STATUS_OK;
+}
+
+static enum status leave_directories(const struct erased_volume *volume, bool blocked,
+                                     struct error *err)
+{
+    OPENED(opened);
+
+    TRY(open_all(volume, &opened, err));
+    return create_directories(&(struct merge){volume, HOLD_DIRECTORIES, volume->top, opened.files,
+                                              opened.top, opened.own},
+                              blocked, err);
+}
+
+enum status erased_volume_block(const struct erased_volume *volume, struct error *err)
+{
+    return leave_directories(volume, true, err);
+}
+
+enum status erased_volume_unblock(const struct erased_volume *volume, struct error *err)
+{
+    TRY(write_own_file(volume, FINAL, NULL, err));
+    KILL_POINT("before-unblocking");
+    return leave_directories(volume, false, err);
+}
+
+/* ---- the unarchived WAL ---- */
+
+static const char *const *saved_environment(const struct erased_volume *volume)
+{
+    struct arena *arena = volume->context->arena;
+    OWNED_FILE FILE *file = fopen(own_file(volume, ENVIRONMENT), "re");
+    OWNED_MEMORY char *variable = NULL;
+    struct texts all = {0};
+
+    for (size_t size = 0; file != NULL && getdelim(&variable, &size, '\0', file) > 0;)
+        LIST_ADD(arena, all, arena_strdup(arena, variable));
+    LIST_ADD(arena, all, NULL);
+    return all.items;
+}
+
+enum status erased_volume_save_wal(const struct erased_volume *volume, uint64_t fork_lsn,
+                                   struct error *err)
+{
+    if (!file_is_absent(own_file(volume, WAL_SAVED)))
+        return STATUS_OK;
+    const struct fault_old_wal wal = {volume->top, own_file(volume, FILES),
+                                      saved_environment(volume), fork_lsn};
+    KILL_POINT("before-saving-wal");
+    TRY(volume->context->save_wal(volume->context, &wal, err));
+    KILL_POINT("after-saving-wal");
+    return write_own_file(volume, WAL_SAVED, NULL, err);
+}
+
+/* ---- deleting the member's data ---- */
+
+struct deletion {
+    const struct erased_volume *volume;
+    int64_t removed, report_ns;
+};
+
+static void count_removed(void *argument)
+{
+    struct deletion *deletion = argument;
+    const struct fault_context *context = deletion->volume->context;
+
+    KILL_POINT("while-deleting");
+    work_reached(++deletion->removed);
+    if (context->advanced == NULL || !deadline_passed(deletion->report_ns))
+        return;
+    deletion->report_ns = deadline_in_ms(REPORT_MS);
+    enum status ignored = context->advanced(context->advanced_argument, &(struct error){0});
+    (void) ignored; /* a guardian that has heard nothing ends this process */
+}
+
+static enum status delete_in(struct deletion *deletion, int fd, const char *directory,
+                             struct error *err)
+{
+    const struct erased_volume *volume = deletion->volume;
+    struct texts names;
+
+    TRY(list(volume, fd, directory, &names, err));
+    EACH (name, names) {
+        const char *path = join(volume, directory, *name);
+        OWNED_FD int inner = leads_to_member(volume, path) ? entry_open_directory(fd, *name) : -1;
+
+        if (is_data(volume, directory, *name)) {
+            if (!entry_remove(fd, *name, count_removed, deletion))
+                return error_system(err, "could not delete %s", erased_volume_path(volume, path));
+        } else if (inner >= 0) {
+            TRY(delete_in(deletion, inner, path, err));
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status erased_volume_delete_data(const struct erased_volume *volume, struct error *err)
+{
+    OPENED(opened);
+
+    work_begin("deleting the member's old data", 0, "files");
+    TRY(open_all(volume, &opened, err));
+    TRY(write_own_file(volume, FINAL, NULL, err));
+    return delete_in(&(struct deletion){.volume = volume}, opened.files, volume->top, err);
+}
+
+/* ---- putting the files back ---- */
 
 static enum status merge_entries(const struct merge *merge, struct error *err);
 
@@ -411,15 +538,14 @@ static bool put_beside(const struct merge *merge, const char *name)
                      RENAME_NOREPLACE) == 0;
 }
 
-/* It gets its owner where only root can interfere, and before any other process can see it. */
+/* An HA manager removes the data directory when a rebuild fails. */
 static bool create_for_member(const struct merge *merge, const char *name)
 {
-    uid_t owner = (uid_t) merge->volume->member->owner.value;
+    const struct stat like = {.st_uid = (uid_t) merge->volume->member->owner.value,
+                              .st_gid = (gid_t) -1,
+                              .st_mode = S_IRWXU};
 
-    return (mkdirat(merge->own, DRAFT, 0700) == 0 || errno == EEXIST) &&
-           fchownat(merge->own, DRAFT, owner, (gid_t) -1, AT_SYMLINK_NOFOLLOW) == 0 &&
-           (renameat2(merge->own, DRAFT, merge->to, name, RENAME_NOREPLACE) == 0 ||
-            errno == EEXIST);
+    return create_directory(merge->own, merge->to, name, &like);
 }
 
 static bool have_one_owner(int one, int other)
@@ -434,10 +560,13 @@ static enum status put_back_entry(const struct merge *merge, const char *name, s
     const struct erased_volume *volume = merge->volume;
     const char *path = join(volume, merge->path, name);
     bool in_part = merge->hold != HOLD_NOTHING && leads_to_member(volume, path);
+    /* A directory of the member replaces an empty one at once, so that it never is incomplete. */
+    unsigned flags = leads_to_member(volume, path) ? 0 : RENAME_NOREPLACE;
 
-    if (!in_part && renameat2(merge->from, name, merge->to, name, RENAME_NOREPLACE) == 0)
+    if (!in_part && renameat2(merge->from, name, merge->to, name, flags) == 0)
         return STATUS_OK;
-    if (in_part ? !create_for_member(merge, name) : errno != EEXIST)
+    if (in_part ? !create_for_member(merge, name)
+                : errno != EEXIST && errno != ENOTEMPTY && errno != ENOTDIR)
         return error_system(err, "could not put %s back", path);
     OWNED_FD int from = entry_open_directory(merge->from, name);
     OWNED_FD int to = entry_open_directory(merge->to, name);
@@ -453,10 +582,10 @@ static enum status put_back_entry(const struct merge *merge, const char *name, s
 
 static enum status merge_entries(const struct merge *merge, struct error *err)
 {
-    const char *const *name;
+    struct texts names;
 
-    TRY(list(merge->volume, merge->from, merge->path, &name, err));
-    for (; *name != NULL; name++)
+    TRY(list(merge->volume, merge->from, merge->path, &names, err));
+    EACH (name, names)
         if (!stays_aside(merge, *name)) {
             TRY(put_back_entry(merge, *name, err));
             KILL_POINT("while-returning");
@@ -480,10 +609,12 @@ enum status erased_volume_put_back(const struct erased_volume *volume, enum eras
     if (opened.files >= 0)
         TRY(merge_entries(
             &(struct merge){volume, hold, volume->top, opened.files, opened.top, opened.own}, err));
-    if (hold == HOLD_NOTHING && !(remove_if_there(opened.own, FILES, AT_REMOVEDIR) &&
-                                  remove_if_there(opened.own, DRAFT, AT_REMOVEDIR) &&
-                                  remove_if_there(opened.own, FINAL, 0) &&
-                                  remove_if_there(opened.top, own_name(volume), AT_REMOVEDIR)))
+    if (hold == HOLD_NOTHING &&
+        !(remove_if_there(opened.own, FILES, AT_REMOVEDIR) &&
+          remove_if_there(opened.own, DRAFT, AT_REMOVEDIR) &&
+          remove_if_there(opened.own, FINAL, 0) && remove_if_there(opened.own, WAL_SAVED, 0) &&
+          remove_if_there(opened.own, ENVIRONMENT, 0) &&
+          remove_if_there(opened.top, own_name(volume), AT_REMOVEDIR)))
         return error_system(err, "could not remove %s/%s", volume->top, own_name(volume));
     return hold == HOLD_NOTHING ? erased_volume_sync(volume, err) : STATUS_OK;
 }

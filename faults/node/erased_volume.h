@@ -3,8 +3,10 @@
  * The files of a volume that node.erase has set aside. They are only renamed, so at any instant
  * each has its content, owner and mode under exactly one name:
  *
- *     TOP/ordeal-aside.UID/files/   all that was in TOP
- *     TOP/ordeal-aside.UID/final    exists once the member's data may no longer return
+ *     TOP/ordeal-aside.UID/files/        all that was in TOP
+ *     TOP/ordeal-aside.UID/environment   of the server, for its archive_command
+ *     TOP/ordeal-aside.UID/wal-saved     exists once the unarchived WAL is archived or kept
+ *     TOP/ordeal-aside.UID/final         exists once the member's data may no longer return
  *
  * Only root can enter that directory. Every function can be interrupted and repeated.
  */
@@ -38,20 +40,31 @@ MUST_CHECK enum status erased_volume_survey(const struct fault_context *context,
 /* Where a path of the volume is while it is set aside. */
 const char *erased_volume_path(const struct erased_volume *volume, const char *path);
 
+/* The data directory, or on a volume without it that of the WAL; NULL: it has neither. */
+const char *erased_volume_main(const struct erased_volume *volume);
+
 MUST_CHECK enum status erased_volume_create(const struct erased_volume *volume, struct error *err);
+/* Until `ret_fd` is closed; -1 if there is no such directory. */
+MUST_CHECK enum status erased_volume_lock(const struct erased_volume *volume, int *ret_fd,
+                                          struct error *err);
 MUST_CHECK enum status erased_volume_set_aside(const struct erased_volume *volume,
                                                struct error *err);
+/*
+ * Creates the member's directories again, empty, as the provisioning of a new drive would. The main
+ * one is blocked (kept_copy.h), so that no rebuild can begin.
+ */
+MUST_CHECK enum status erased_volume_block(const struct erased_volume *volume, struct error *err);
+/* From then on the member's data may not return. */
+MUST_CHECK enum status erased_volume_unblock(const struct erased_volume *volume, struct error *err);
 MUST_CHECK enum status erased_volume_sync(const struct erased_volume *volume, struct error *err);
 
 bool erased_volume_has_member(const struct erased_volume *volume);
-/* Does some directory of the member exist in its old place? */
-bool erased_volume_is_refilled(const struct erased_volume *volume);
 bool erased_volume_is_final(const struct erased_volume *volume);
-MUST_CHECK enum status erased_volume_make_final(const struct erased_volume *volume,
-                                                struct error *err);
-/* Deletes the member's data, unless the rest of its new copy fits on the volume. */
-MUST_CHECK enum status erased_volume_make_room(const struct erased_volume *volume,
-                                               struct error *err);
+/* Does the rest of the member's new copy fit beside its old data? Also before that is set aside. */
+bool erased_volume_has_room(const struct erased_volume *volume);
+/* Does nothing after it has succeeded once. `fork_lsn` is as in struct fault_old_wal. */
+MUST_CHECK enum status erased_volume_save_wal(const struct erased_volume *volume, uint64_t fork_lsn,
+                                              struct error *err);
 MUST_CHECK enum status erased_volume_delete_data(const struct erased_volume *volume,
                                                  struct error *err);
 /* With HOLD_NOTHING, it also removes the directory. Fine if there is none. */

@@ -2,36 +2,58 @@
 /*
  * node.erase: the server dies, and finds its volume empty, as after the loss of an instance store.
  *
- * All files are only set aside (erased_volume.c). The undo comes after the recovery: it deletes the
- * member's old relations and WAL, and puts every other file back. Until the member streams again,
- * it puts back what it safely can, and fails, so that the guardian repeats it.
+ * All files are only set aside (erased_volume.c), and the empty data directory is blocked. One rule
+ * holds from then on: the old data is deleted only when another server has acknowledged a commit as
+ * the primary, and the WAL that the member had not archived is safe.
+ *
+ *     blocked --- no member was promoted, and the undo comes ---> the member has its data again
+ *        |  a primary exists; the WAL is saved; without room for two copies, the data is deleted
+ *     unblocked, for the rebuild
+ *        |  the member streams, and the undo comes: the data is deleted, and all other files return
+ *
+ * A helper process unblocks the directory, and so does the undo. An undo that cannot finish fails,
+ * so that the guardian repeats it. If another member keeps the last copy, there is no primary to
+ * wait for: the injection makes room, and unblocks the directory for the restore.
  */
+#include <fcntl.h>
 #include <fts.h>
 #include <linux/capability.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "faults/common/burden.h"
 #include "faults/common/daemons.h"
 #include "faults/common/local_server.h"
 #include "faults/common/needs.h"
 #include "faults/node/erase_refusals.h"
+#include "faults/node/erase_successor.h"
 #include "faults/node/erased_volume.h"
 #include "faults/node/unfinished_mkfs.h"
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/os/entries.h"
+#include "lib/os/work.h"
 #include "lib/pg/pg_entries.h"
 #include "lib/pg/pg_processes.h"
 
+enum { ATTEMPT_MS = 50000, POLL_MS = 250 };
+
 PARAMS(DISK_PARAM_VOLUME,
        DEFAULT(BOOLEAN, rollback, "no",
-               .help = "the undo gives the member its old data back if nothing has begun to "
-                       "rebuild it; `ordeal inject` sets it"));
+               .help = "without an HA manager, a standby also gets its old data back instead of "
+                       "being rebuilt; only for `ordeal inject`, which sets it"));
 
+/* `archives_alone`: it is the primary, and no standby archives the WAL that it receives. */
 STRUCT(erase, EMBEDDED(member_directories, member, UNDO_NEEDS), REQUIRED(FLAG, rollback),
-       REQUIRED(FLAG, streamed, UNDO_NEEDS));
+       REQUIRED(FLAG, streamed, UNDO_NEEDS), OPTIONAL(BITS(32), timeline, UNDO_NEEDS),
+       OPTIONAL(FLAG, standby), OPTIONAL(FLAG, copy_kept), OPTIONAL(FLAG, archives_alone),
+       OPTIONAL(INT, inode), OPTIONAL(A(burden), helper, UNDO_NEEDS));
 
 /* It has either `erase`, or the members of `old`. */
 RECORD(EMBEDDED(disk_mount, mount, UNDO_NEEDS), EMBEDDED(old_file_system, old, UNDO_PART),
@@ -43,27 +65,42 @@ static struct erased_volume volume_of(const struct fault_context *context,
     return (struct erased_volume){context, record->mount.path, &record->erase->member};
 }
 
-/* As a standby, or as the primary that a restore or a later failover has made of it. */
-static bool streams(const struct fault_context *context)
+/* `otherwise` is the answer of a server that cannot be asked. */
+static bool server_says(const struct fault_context *context, const char *query, bool otherwise)
 {
-    static const char query[] =
-        "SELECT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')"
-        " OR EXISTS (SELECT FROM pg_stat_replication WHERE state = 'streaming')";
     OWNED_PG PGconn *connection = NULL;
     struct error ignored = {0};
     char answer[8];
 
-    return local_server_open(context, &connection, &ignored) == STATUS_OK &&
-           pg_query_text(connection, query, context->deadline_ns, answer, sizeof answer,
-                         &ignored) == STATUS_OK &&
-           answer[0] == 't';
+    if (local_server_open(context, &connection, &ignored) != STATUS_OK ||
+        pg_query_text(connection, query, context->deadline_ns, answer, sizeof answer, &ignored) !=
+            STATUS_OK)
+        return otherwise;
+    return answer[0] == 't';
+}
+
+/* As a standby, or as the primary that a restore or a later failover has made of it. */
+static const char streams[] =
+    "SELECT EXISTS (SELECT FROM pg_stat_wal_receiver WHERE status = 'streaming')"
+    " OR EXISTS (SELECT FROM pg_stat_replication WHERE state = 'streaming')";
+
+static const char *in_data(const struct fault_context *context, const char *name)
+{
+    return arena_printf(context->arena, "%s/%s", context->data_directory, name);
+}
+
+static struct opt_int inode_of(const char *path)
+{
+    struct stat info;
+
+    return path != NULL && stat(path, &info) == 0 ? (struct opt_int) KNOWN((int64_t) info.st_ino)
+                                                  : (struct opt_int){0};
 }
 
 /* A base backup and a restore write pg_control last. */
 static bool has_complete_copy(const struct fault_context *context)
 {
-    return !file_is_absent(
-        arena_printf(context->arena, "%s/global/pg_control", context->data_directory));
+    return !file_is_absent(in_data(context, "global/pg_control"));
 }
 
 /* ---- supported and prepare ---- */
@@ -82,12 +119,34 @@ static enum status find_member(const struct fault_context *context, const struct
         return refuse(mount->volume, "the member has no complete data directory",
                       "Wait until it has been rebuilt.", err);
     TRY(erased_volume_survey(context, mount->path, member, err));
-    if (choice_is(member->data, mount->path))
-        return refuse(mount->volume, "the data directory is its mount point",
-                      "Move the data directory into a subdirectory.", err);
+    if (choice_is(member->data, mount->path) || choice_is(member->wal, mount->path))
+        return refuse(mount->volume, "the directory of the data or the WAL is its mount point",
+                      "Move that directory into a subdirectory.", err);
     if (member->data == NULL && member->tablespaces.count > 0)
         return refuse(mount->volume, "the server would start without the tablespace on it",
                       "Erase the volume of the data directory, or use disk.shutdown.", err);
+    return STATUS_OK;
+}
+
+/* The files also tell while the server does not answer. */
+static enum status find_role(const struct fault_context *context, struct erase *erase,
+                             struct error *err)
+{
+    enum { TIMELINE_DIGITS = 8 };
+    const char *const *name = entry_names(context->arena, AT_FDCWD, in_data(context, "pg_wal"));
+
+    if (name == NULL)
+        return error_system(err, "could not list %s", in_data(context, "pg_wal"));
+    for (; *name != NULL; name++)
+        if (pg_is_wal_entry(*name) && NAME_MATCHES(*name, "????????????????????????"))
+            erase->timeline = (struct opt_int) KNOWN(
+                MAX(erase->timeline.value,
+                    strtoll(arena_strndup(context->arena, *name, TIMELINE_DIGITS), NULL, 16)));
+    erase->standby = !file_is_absent(in_data(context, "standby.signal"));
+    erase->streamed = server_says(context, streams, true);
+    erase->archives_alone =
+        !erase->standby &&
+        server_says(context, "SELECT current_setting('archive_mode') = 'on'", true);
     return STATUS_OK;
 }
 
@@ -99,10 +158,20 @@ static enum status prepare(const struct fault_context *context, const struct fau
     TRY(disk_remount_prepare(context, params->volume, "erased", &record->mount, err));
     TRY(find_member(context, &record->mount, &erase->member, err));
     TRY(erase_check_others(context, &record->mount, err));
-    erase->rollback = params->rollback;
-    erase->streamed = streams(context);
     record->erase = erase;
-    return STATUS_OK;
+    const struct erased_volume volume = volume_of(context, record);
+    if (erased_volume_main(&volume) == NULL)
+        return STATUS_OK;
+    TRY(needs_local_server(context, err));
+    TRY(find_role(context, erase, err));
+    erase->rollback = params->rollback && context->ha.process == NULL;
+    erase->copy_kept = context->copy_kept;
+    erase->inode = inode_of(erased_volume_main(&volume));
+    if (erase->copy_kept)
+        return STATUS_OK;
+    struct burden *helper = arena_alloc(context->arena, sizeof *helper);
+    erase->helper = helper;
+    return burden_record(context, BURDEN_NODE, helper, err);
 }
 
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
@@ -112,7 +181,98 @@ static enum status supported(const struct fault_context *context, const struct f
     return prepare(context, params, &(struct undo_record){0}, err);
 }
 
+static void forecast(const struct fault_context *context, const struct fault_params *params,
+                     struct forecast *forecast)
+{
+    struct member_directories member = {0};
+    const struct fault_volume *chosen = NULL;
+    struct error ignored = {0}; /* supported() says what is wrong */
+
+    if (disk_choose(context, params->volume, false, &chosen, &ignored) != STATUS_OK)
+        return;
+    const struct erased_volume volume = {context, path_resolved(context->arena, chosen->path),
+                                         &member};
+    forecast->lacks_room =
+        erased_volume_survey(context, volume.top, &member, &ignored) == STATUS_OK &&
+        !erased_volume_has_room(&volume);
+    if (forecast->lacks_room)
+        forecast_add(forecast, "the volume has no room for two copies, so the old data is deleted "
+                               "before the rebuild");
+}
+
+/* ---- the rule ---- */
+
+static struct successor find_successor(const struct erased_volume *volume,
+                                       const struct erase *erase)
+{
+    return successor_find(volume->context, erase->timeline.value,
+                          !erase->standby || erase->rollback,
+                          !directory_is_blocked(erased_volume_main(volume)));
+}
+
+static enum status save_wal(const struct erased_volume *volume, const struct successor *successor,
+                            struct error *err)
+{
+    const char *node = volume->context->node;
+
+    if (successor->primary != NULL)
+        return erased_volume_save_wal(volume, successor->fork_lsn, err);
+    if (successor->silent != NULL)
+        return error_set(err, STATUS_CONFLICT,
+                         "no primary is known to have replaced %s, and %s does not answer", node,
+                         successor->silent);
+    return error_set(err, STATUS_CONFLICT, "no primary has replaced %s", node);
+}
+
+static enum status delete_data(const struct erased_volume *volume,
+                               const struct successor *successor, struct error *err)
+{
+    TRY(save_wal(volume, successor, err));
+    TRY(successor_commit(volume->context, successor->primary, err));
+    return erased_volume_delete_data(volume, err);
+}
+
+/* A rebuild may overwrite WAL on another volume. The primary may need it for its first commit. */
+static enum status unblock(const struct erased_volume *volume, const struct successor *successor,
+                           struct error *err)
+{
+    TRY(save_wal(volume, successor, err));
+    if (!erased_volume_has_room(volume))
+        TRY(delete_data(volume, successor, err));
+    return erased_volume_unblock(volume, err);
+}
+
 /* ---- inject ---- */
+
+struct watch {
+    const struct fault_context *context;
+    const struct undo_record *record;
+};
+
+/* Whatever keeps it from finishing is reported by the undo, which tries the same. */
+static int unblock_when_safe(void *argument, struct burden_board *board)
+{
+    const struct watch *watch = argument;
+
+    (void) board;
+    work_report_to(-1);
+    for (;; sleep_ms(POLL_MS)) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        struct fault_context context = *watch->context;
+        const struct erased_volume volume = volume_of(&context, watch->record);
+        struct error ignored = {0};
+        OWNED_FD int lock = -1;
+
+        context.arena = arena;
+        context.deadline_ns = deadline_in_ms(ATTEMPT_MS);
+        context.advanced = NULL;
+        const struct successor successor = find_successor(&volume, watch->record->erase);
+        if (erased_volume_lock(&volume, &lock, &ignored) == STATUS_OK &&
+            (!directory_is_blocked(erased_volume_main(&volume)) ||
+             unblock(&volume, &successor, &ignored) == STATUS_OK))
+            return 0;
+    }
+}
 
 /* An HA manager may have started it again just before its directory was renamed. */
 static enum status end_server_aside(const struct erased_volume *volume, struct error *err)
@@ -135,14 +295,17 @@ static enum status inject(const struct fault_context *context, const struct undo
     if (context->data_directory != NULL)
         TRY(disk_end_server(context->data_directory, volume.top, context->deadline_ns, err));
     TRY(erased_volume_set_aside(&volume, err));
+    TRY(erased_volume_block(&volume, err));
     TRY(end_server_aside(&volume, err));
     if (context->ret_effect_ns != NULL)
         *context->ret_effect_ns = clock_boot_ns();
     TRY(erased_volume_sync(&volume, err));
-    if (record->erase->rollback)
-        return STATUS_OK; /* the undo makes room if it finds a rebuild */
-    TRY(erased_volume_make_final(&volume, err));
-    return erased_volume_make_room(&volume, err);
+    if (record->erase->helper != NULL)
+        return burden_start(record->erase->helper, "node.erase", unblock_when_safe,
+                            &(struct watch){context, record}, context->deadline_ns, err);
+    if (!erased_volume_has_room(&volume))
+        TRY(erased_volume_delete_data(&volume, err));
+    return erased_volume_unblock(&volume, err);
 }
 
 /* ---- undo ---- */
@@ -152,7 +315,8 @@ static bool is_rebuilt(const struct fault_context *context, const struct erase *
 {
     if (context->data_directory == NULL || pg_postmaster(context->data_directory) == 0)
         return false;
-    return erase->streamed ? streams(context) : pg_postmaster_is_up(context->data_directory);
+    return erase->streamed ? server_says(context, streams, false)
+                           : pg_postmaster_is_up(context->data_directory);
 }
 
 static bool runs(const struct fault_context *context, const char *program)
@@ -163,11 +327,29 @@ static bool runs(const struct fault_context *context, const char *program)
            daemon_find(context->arena, program, &found, NULL) != STATUS_NOT_FOUND;
 }
 
-/* Patroni empties the data directory when a rebuild fails, also one that it has only just begun. */
-static bool may_roll_back(const struct erased_volume *volume)
+/* The data of a standby cannot become a second primary, whatever a silent member is. */
+static bool may_roll_back(const struct erased_volume *volume, const struct erase *erase,
+                          const struct successor *successor)
 {
-    return !erased_volume_is_final(volume) && !erased_volume_is_refilled(volume) &&
-           (volume->member->data == NULL || !runs(volume->context, volume->context->ha.process));
+    return !erased_volume_is_final(volume) && !successor->promoted &&
+           (erase->standby || successor->silent == NULL);
+}
+
+/* Afterward the member has its data again, or the directory is unblocked. */
+static enum status leave_blocked(const struct erased_volume *volume, const struct erase *erase,
+                                 struct error *err)
+{
+    const struct successor successor = find_successor(volume, erase);
+
+    if (unblock(volume, &successor, err) == STATUS_OK)
+        return STATUS_OK;
+    if (may_roll_back(volume, erase, &successor)) {
+        error_clear(err);
+        return erased_volume_put_back(volume, HOLD_NOTHING, err);
+    }
+    error_hint(err, "Start the other members. The old data stays in %s until then.",
+               erased_volume_path(volume, volume->top));
+    return err->code;
 }
 
 /*
@@ -180,13 +362,31 @@ static enum status await_rebuild(const struct erased_volume *volume, struct erro
     bool spares_files =
         context->ha.may_restart || (has_complete_copy(context) && !runs(context, "pg_basebackup"));
 
-    TRY(erased_volume_make_room(volume, err));
     TRY(erased_volume_put_back(volume, spares_files ? HOLD_DATA : HOLD_DIRECTORIES, err));
-    error_set(err, STATUS_CONFLICT, "%s is not streaming again, so its old %s stays in %s",
-              context->node, spares_files ? "data" : "data directory",
+    error_set(err, STATUS_CONFLICT,
+              "%s is not streaming again, so some of its old files stay in %s", context->node,
               erased_volume_path(volume, volume->top));
     error_hint(err, "Rebuild the member. The undo then finishes by itself.");
     return STATUS_CONFLICT;
+}
+
+static enum status settle_member(const struct erased_volume *volume, const struct erase *erase,
+                                 struct error *err)
+{
+    if (!erased_volume_is_final(volume)) /* the injection may have ended before it did that */
+        TRY(erased_volume_block(volume, err));
+    if (directory_is_blocked(erased_volume_main(volume)))
+        TRY(leave_blocked(volume, erase, err));
+    if (!erased_volume_has_member(volume))
+        return STATUS_OK;
+    bool rebuilt = is_rebuilt(volume->context, erase);
+    if (rebuilt || !erased_volume_has_room(volume)) {
+        const struct successor successor = find_successor(volume, erase);
+
+        if (successor.primary != NULL || rebuilt)
+            TRY(delete_data(volume, &successor, err));
+    }
+    return rebuilt ? STATUS_OK : await_rebuild(volume, err);
 }
 
 static enum status undo(const struct fault_context *context, const struct undo_record *record,
@@ -198,14 +398,14 @@ static enum status undo(const struct fault_context *context, const struct undo_r
     TRY(disk_mount_again(&record->mount, err)); /* a boot may have left that to a later script */
     if (disk_remount_has_other_disk(&record->mount))
         return error_set(err, STATUS_CONFLICT, "another disk is mounted on %s", volume.top);
+    OWNED_FD int lock = -1;
+    TRY(erased_volume_lock(&volume, &lock, err)); /* the helper is not killed during an upload */
+    if (record->erase->helper != NULL)
+        TRY(burden_end(record->erase->helper, context->deadline_ns, err));
     TRY(end_server_aside(&volume, err));
     KILL_POINT("inside-undo");
-    if (erased_volume_has_member(&volume)) {
-        if (is_rebuilt(context, record->erase))
-            TRY(erased_volume_delete_data(&volume, err));
-        else if (!may_roll_back(&volume))
-            return await_rebuild(&volume, err);
-    }
+    if (erased_volume_has_member(&volume))
+        TRY(settle_member(&volume, record->erase, err));
     return erased_volume_put_back(&volume, HOLD_NOTHING, err);
 }
 
@@ -231,22 +431,57 @@ static size_t list_displaced(const struct erased_volume *volume, struct buffer *
     return count;
 }
 
-static void observe_returned(const struct erased_volume *volume, struct observation *observation)
+/* The directory with the WAL that could not be archived, or NULL. */
+static const char *kept_wal(const struct fault_context *context)
+{
+    const char *path =
+        in_data(context, arena_printf(context->arena, "../" UNARCHIVED_WAL_PREFIX "%s-%s",
+                                      context->node, context->uid));
+
+    return file_is_absent(path) ? NULL : path_resolved(context->arena, path);
+}
+
+static void observe_returned(const struct erased_volume *volume, const struct erase *erase,
+                             struct observation *observation)
 {
     OWNED_BUFFER struct buffer names = BUFFER(65536);
     const struct fault_context *context = volume->context;
     size_t count = context->undone ? list_displaced(volume, &names) : 0;
-    json_t *numbers = json_pack("{s:I}", "displaced_files", (json_int_t) count);
+    bool has_old =
+        erase->inode.known && inode_of(erased_volume_main(volume)).value == erase->inode.value;
+    const char *kept = erase->inode.known ? kept_wal(context) : NULL;
+    json_t *numbers = json_pack("{s:I, s:b, s:s*}", "displaced_files", (json_int_t) count,
+                                "rolled_back", has_old, "kept_wal", kept);
+    const char *state = arena_printf(context->arena, "%s has its files%s", volume->top,
+                                     has_old ? ", and the member its old data" : "");
 
+    if (kept != NULL)
+        state = arena_printf(context->arena, "unarchived WAL is kept in %s; %s", kept, state);
     if (count == 0)
-        observation_set(observation, EFFECT_ABSENT, numbers, "%s has its files", volume->top);
+        observation_set(observation, EFFECT_ABSENT, numbers, "%s", state);
     else
         observation_set(observation, EFFECT_ABSENT, numbers,
-                        "%s has its files again, %zu of them as %s because the rebuild has made "
-                        "others: %s",
-                        volume->top, count,
-                        entry_displaced_name(context->arena, "NAME", context->uid),
+                        "%s; %zu of them are named %s because the rebuild has made others: %s",
+                        state, count, entry_displaced_name(context->arena, "NAME", context->uid),
                         buffer_text(&names));
+}
+
+/* Of the complete segments that are marked .ready, and that a lost drive would take with it. */
+static json_t *unarchived_wal(const struct erased_volume *volume, const struct erase *erase)
+{
+    struct arena *arena = volume->context->arena;
+    int64_t bytes = 0;
+
+    if (!erase->archives_alone || erase->copy_kept || erase->member.wal == NULL)
+        return NULL;
+    const char *wal = erased_volume_path(volume, erase->member.wal);
+    const char *const *name =
+        entry_names(arena, AT_FDCWD, arena_printf(arena, "%s/archive_status", wal));
+    for (struct stat info; name != NULL && *name != NULL; name++)
+        if (NAME_MATCHES(*name, "????????????????????????.ready") &&
+            stat(arena_printf(arena, "%s/%.24s", wal, *name), &info) == 0)
+            bytes += info.st_size;
+    return json_pack("{s:I}", "unarchived_wal_bytes", (json_int_t) bytes);
 }
 
 static enum status observe(const struct fault_context *context, const struct undo_record *record,
@@ -257,12 +492,13 @@ static enum status observe(const struct fault_context *context, const struct und
     const struct erased_volume volume = volume_of(context, record);
     const char *aside = erased_volume_path(&volume, volume.top), *data = volume.member->data;
     if (file_is_absent(aside)) {
-        observe_returned(&volume, ret_observation);
+        observe_returned(&volume, record->erase, ret_observation);
         return STATUS_OK;
     }
     const char *old = data != NULL ? erased_volume_path(&volume, data) : NULL;
     bool complete = old == NULL || (access(old, F_OK) == 0 && !local_server_runs(old));
-    observation_set(ret_observation, complete ? EFFECT_ACTIVE : EFFECT_PARTIAL, NULL,
+    observation_set(ret_observation, complete ? EFFECT_ACTIVE : EFFECT_PARTIAL,
+                    unarchived_wal(&volume, record->erase),
                     "volume %s (%s) %s; its files are set aside in %s", record->mount.volume,
                     volume.top, complete ? "was emptied" : "is not empty", aside);
     return STATUS_OK;
@@ -296,6 +532,7 @@ const struct fault fault_node_erase = {
     .tests = {.quick = "rollback=yes", .kill_point = "while-returning"},
     .supported = supported,
     .touches = touches,
+    .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -12,6 +12,13 @@
 
 enum { MIB = 1024 * 1024, MINUTE = 60, HOUR = 60 * MINUTE, DAY = 24 * HOUR };
 
+bool directory_is_blocked(const char *path)
+{
+    struct stat info;
+
+    return stat(path, &info) == 0 && info.st_mode == (S_IFDIR | BLOCKED_MODE);
+}
+
 bool kept_copy_is_at(const char *path)
 {
     size_t length = strlen(path), suffix = strlen(KEPT_COPY_SUFFIX);

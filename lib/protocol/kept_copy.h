@@ -10,6 +10,15 @@
 #define KEPT_COPY_DESCRIPTION "ordeal-kept.json"
 /* Begins the name of a directory with files that an erase or a rewind has set aside. */
 #define SET_ASIDE_PREFIX "ordeal-aside."
+/* Begins the name of a directory, beside the data directory, with WAL that was not archived. */
+#define UNARCHIVED_WAL_PREFIX "unarchived-wal-"
+
+/*
+ * While an erased member must not be rebuilt, its directory is empty, belongs to root and has this
+ * mode, with which no other user can enter it.
+ */
+enum { BLOCKED_MODE = 01000 };
+bool directory_is_blocked(const char *path);
 
 /*
  * Is that directory a complete copy? It gets its PG_VERSION last, and loses it first. One that

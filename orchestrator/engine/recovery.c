@@ -456,6 +456,16 @@ static enum status await_reaction_after_abort(struct engine *engine, struct erro
     return engine_hurried(engine) ? confirm(engine, clock_boot_ns(), NULL, err) : status;
 }
 
+/* The recovery has failed, and that stays in the journal. But the cluster is not left down. */
+static enum status recover_with_old_data(struct engine *engine, struct error *err)
+{
+    engine->recovery->again = true;
+    engine_allow_interrupt(engine, true);
+    enum status status = recover_cluster(engine, clock_boot_ns(), err);
+    engine_allow_interrupt(engine, false);
+    return status;
+}
+
 enum status recovery_run(struct engine *engine, struct error *err)
 {
     assert(engine->stage == STAGE_CLEANUP);
@@ -478,7 +488,8 @@ enum status recovery_run(struct engine *engine, struct error *err)
     run_part_end(engine, &part_user_loads);
     run_part_end(engine, &part_workload); /* what follows would count against the service */
     takeover_examine_rebuilt(engine);
-    last_undo_all(engine);
+    if (last_undo_all(engine) && status != STATUS_OK && !engine_hurried(engine))
+        status = recover_with_old_data(engine, err);
     injections_end(engine);
     if (keep_settings)
         run_part_end(engine, &part_settings);

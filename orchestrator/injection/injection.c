@@ -162,7 +162,7 @@ void injection_send(struct injection *injection, int64_t at_ns, int64_t preparat
          REQUEST_OF(fault_inject, .run = cluster_run(cluster), .uid = injection->uid,
                     .fault = injection->fault->name, .params = {injection->params},
                     .hold_ms = KNOWN(injection->hold_ms + injection->extra_ms),
-                    .at_ns = {at_ns + offset_ns, timed},
+                    .at_ns = {at_ns + offset_ns, timed}, .copy_kept = injection->copy_kept,
                     .timeout_ms = {timeout_ms, preparation_ms > 0},
                     .stall_ms = {INJECT_MS, injection->fault->reports_progress}),
          timeout_ms, on_injected);

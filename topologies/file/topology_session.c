@@ -160,7 +160,8 @@ json_t *topology_session(const struct topology *topology, const struct topology_
         const struct topology_node *peer = &topology->nodes[i];
 
         LIST_ADD(arena, request.peers, .name = peer->name, .address = peer->address,
-                 .application_name = peer->application_name, .dcs = (peer->roles & ROLE_DCS) != 0);
+                 .application_name = peer->application_name, .dcs = (peer->roles & ROLE_DCS) != 0,
+                 .lacks_database = (peer->roles & ROLE_DATABASE) == 0);
     }
     return JSON_FROM(session_open_request, &request);
 }

@@ -108,6 +108,11 @@ struct ha_driver {
     /* Optional. STATUS_REFUSED if the driver could not complete a failover of this cluster. */
     enum status (*check_failover)(const struct ha *ha, const struct ha_state *state,
                                   struct error *err);
+    /*
+     * Optional, after begin. The primary of `state` is lost, and so is each member that does not
+     * run. Returns why the manager would promote none of the candidates, or NULL.
+     */
+    const char *(*why_no_promotion)(const struct ha *ha, const struct ha_state *state);
     /* Once, when the cluster is known to be healthy. */
     enum status (*begin)(struct ha *ha, struct error *err);
     /*

@@ -15,6 +15,7 @@ struct ha_settings {
     int64_t watchdog_ms;  /* a primary whose manager hangs for so long is reset; 0: no watchdog */
     int64_t slot_kept_ms; /* it keeps the slot of a lost member for at least so long */
     int64_t slot_setting_ms;
+    int64_t max_lag_bytes;    /* it promotes no standby that lacks more WAL */
     const char *slot_setting; /* that decides it, with that value; NULL: it keeps the slot */
     bool watchdog_known;
     /* Sentences that name the setting to change, or NULL: */

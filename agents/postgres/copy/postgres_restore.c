@@ -7,6 +7,7 @@
  * Only a place without a server's files is filled, on a volume that is there: they may be the last
  * copy of something. For the same reason, WAL on another volume stays, and is replayed.
  */
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -29,6 +30,7 @@
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/os/work.h"
+#include "lib/protocol/kept_copy.h"
 
 /* After a boot without its disks a node has an empty folder where its data were, and has lost
  * nothing. */
@@ -115,13 +117,24 @@ static enum status fetch(const struct method_call *call, const struct data_layou
     TRY(own_files_restore(layout, err));
     TRY(want_command(call, arena, err));
     /* The recovery would replay a surviving segment, and then remove it without archiving it. */
-    TRY(pending_wal_save(arena, session, 0, call->deadline_ns, &(struct pending_wal){0}, err));
+    TRY(pending_wal_save(arena, session, (struct wal_push){0}, call->deadline_ns,
+                         &(struct pending_wal){0}, err));
     TRY(wal_fetch_histories_of_backup(
         session, (struct fetch_command){request->restore_command, request->missing},
         call->deadline_ns, err));
     TRY(postgres_write_file(session, arena_printf(arena, "%s/recovery.signal", data), "", 0, err));
     TRY(postgres_kept_mark(session, 0, err));
     return replace_finish(session, err);
+}
+
+/* An earlier erase of the primary waits for a promotion, for which no member is left. */
+static enum status unblock(const struct session *session, struct error *err)
+{
+    const char *data = session->database.data;
+
+    if (directory_is_blocked(data) && fchmodat(AT_FDCWD, data, 0700, AT_SYMLINK_NOFOLLOW) != 0)
+        return error_system(err, "could not change the mode of %s", data);
+    return STATUS_OK;
 }
 
 static enum status restore(const struct method_call *call, struct backup_files *files,
@@ -136,6 +149,7 @@ static enum status restore(const struct method_call *call, struct backup_files *
     TRY(postgres_require_stopped(session, err));
     TRY(postgres_lock_files_clear(session, call->deadline_ns, err));
     TRY(check_mounted(session, err));
+    TRY(unblock(session, err));
     TRY(postgres_files_parents(arena, session, err));
     TRY(postgres_files_lock(session, call->deadline_ns, &lock, err));
     TRY(data_layout_read(arena, session, &layout, err));

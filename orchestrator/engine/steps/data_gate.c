@@ -3,7 +3,7 @@
  * A fault that would leave no member to rely on needs a proof from this run: for a loss of power, a
  * member that has kept its data through the same fault; for an erase, a restore
  * (parts/archive_trial.c) from an archive that nothing has harmed since. Even then, one member
- * keeps its data (last_copy.c).
+ * keeps its data (last_copy.c). Any other erase needs a member that can take over.
  */
 #include "orchestrator/engine/steps/data_gate.h"
 
@@ -14,7 +14,9 @@
 #include "orchestrator/engine/engine_state.h"
 #include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/scenario/data_risk.h"
+#include "orchestrator/scenario/erase_obstacle.h"
 #include "orchestrator/scenario/plan.h"
+#include "orchestrator/scenario/step_outlook.h"
 
 static bool may_have_acted(const struct injection *injection)
 {
@@ -210,6 +212,24 @@ static const struct ha_member *member_to_keep(const struct step_run *run,
 
 /* ---- the answer ---- */
 
+static const char *erase_obstacle(const struct step_run *run, const struct target_nodes *targets,
+                                  const struct ha_state *state)
+{
+    const struct engine *engine = run->engine;
+    struct target_nodes lost = {
+        .nodes = arena_array(state->arena, state->count + 1, sizeof(struct topology_node *))};
+
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++)
+        if (target_includes(targets, member->node) || is_being_erased(run, member->node))
+            lost.nodes[lost.count++] = member->node;
+    const char *why = erase_lacks_successor(&engine->ha, state, &lost);
+    for (size_t i = 0; why == NULL && i < targets->count; i++)
+        if (outlook_on(run->step, engine->topology, targets->nodes[i])->lacks_room)
+            why = erase_lacks_quorum(&engine->ha, state, &lost, targets->nodes[i]);
+    return why != NULL ? arena_strdup(engine->arena, why) : NULL;
+}
+
 /* What rules the step out, whatever the proofs say. */
 static const char *reason_to_skip(const struct step_run *run)
 {
@@ -242,5 +262,8 @@ struct gate_answer data_gate_ask(const struct step_run *run, const struct target
             .reason = arena_printf(
                 engine->arena, "it could cost the last usable copy of the data, and %s", reason),
             .unproven = true};
-    return (struct gate_answer){.keep = member_to_keep(run, targets, state, takes_last)};
+    const struct ha_member *keep = member_to_keep(run, targets, state, takes_last);
+    if (risk_erases(run->step) && keep == NULL && last_copy_holder(engine) == NULL)
+        reason = erase_obstacle(run, targets, state);
+    return (struct gate_answer){.reason = reason, .unproven = reason != NULL, .keep = keep};
 }

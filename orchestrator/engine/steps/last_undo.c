@@ -3,8 +3,10 @@
 
 #include <string.h>
 
+#include "lib/base/units.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/result/archive_warnings.h"
 
 struct last_undo {
     struct last_undo *next;
@@ -23,6 +25,37 @@ bool last_undo_defers(struct engine *engine, struct injection *injection, const 
     return true;
 }
 
+static bool was_rolled_back(const struct injection *injection)
+{
+    return values_is_true(injection->undo.numbers, "rolled_back");
+}
+
+static void warn_of_wal(struct engine *engine, const struct injection *injection)
+{
+    const char *node = injection->node->name;
+    const char *kept = values_text(injection->undo.numbers, "kept_wal");
+    int64_t bytes =
+        injection->result != NULL
+            ? values_int(injection->result->effect.numbers, "unarchived_wal_bytes").value
+            : 0;
+    char size[32];
+
+    if (kept != NULL)
+        journal_warn(
+            engine->journal,
+            UNARCHIVED_WAL_WARNING
+            "%s has WAL that could not be archived; it is kept in %s. Archive those files, "
+            "or take a new base backup",
+            node, kept);
+    if (bytes > 0)
+        journal_warn(engine->journal,
+                     UNARCHIVED_WAL_WARNING
+                     "a real loss of %s's drive would have left a gap of up to %s in the archive, "
+                     "and no restore would reach the present until the next base backup. With "
+                     "archive_mode = always, the standbys archive that WAL too",
+                     node, units_size_text(bytes, size, sizeof size));
+}
+
 /* The injection of a step writes its own events; that of a resumed run has no step. */
 static void journal_outcome(struct engine *engine, const struct last_undo *last)
 {
@@ -35,8 +68,13 @@ static void journal_outcome(struct engine *engine, const struct last_undo *last)
         JOURNAL(engine->journal, fault_failed, .uid = injection->uid, .step = last->step,
                 .fault = injection->fault->name, .node = node,
                 .error = journal_error(&injection->error));
-    if (injection->run != NULL && injection->state == INJECTION_UNDONE &&
-        strcmp(injection->undo.by, "agent") != 0)
+    warn_of_wal(engine, injection);
+    if (was_rolled_back(injection))
+        JOURNAL(engine->journal, step_skipped, .step = last->step, .node = node,
+                .reason = "no other member was promoted, so it got its old data back, and no "
+                          "rebuild was tested");
+    else if (injection->run != NULL && injection->state == INJECTION_UNDONE &&
+             strcmp(injection->undo.by, "agent") != 0)
         journal_warn(engine->journal,
                      "the guardian of %s has put the files back early (%s), so the rebuild may "
                      "have used them",
@@ -62,8 +100,10 @@ static enum status undo(struct engine *engine, struct injection *injection, stru
     return injection_undo_until(injection, deadline_ns, err);
 }
 
-void last_undo_all(struct engine *engine)
+bool last_undo_all(struct engine *engine)
 {
+    bool rolled_back = false;
+
     for (const struct last_undo *last = engine->method.last_undos; last != NULL;
          last = last->next) {
         struct injection *injection = last->injection;
@@ -75,5 +115,7 @@ void last_undo_all(struct engine *engine)
             engine_note_unclean(engine, injection->node->name, "could not undo %s on %s: %s",
                                 injection->uid, injection->node->name,
                                 error_with_hint(engine->arena, &error));
+        rolled_back |= was_rolled_back(injection);
     }
+    return rolled_back;
 }

@@ -10,7 +10,10 @@
 
 /* Is its undo left to last_undo_all()? Then it is noted for that. */
 bool last_undo_defers(struct engine *engine, struct injection *injection, const char *step);
-/* Blocks. After the recovery, whether or not that has succeeded. */
-void last_undo_all(struct engine *engine);
+/*
+ * Blocks. After the recovery, whether or not that has succeeded. True if a member has its old data
+ * again, because no other was promoted.
+ */
+bool last_undo_all(struct engine *engine);
 
 #endif

@@ -156,7 +156,6 @@ static struct run_blast_radius predict_blast_radius(struct arena *arena, const s
             other->node, outlook_impact_on(other->run->step, engine->topology, other->node),
             other->params};
     }
-    copy_settings(engine->method.at_start, state->members, state->count);
     struct blast_radius radius = blast_radius_of(arena, &engine->ha, state, faults, count);
     for (size_t i = 0; i < nodes->count; i++) {
         const struct forecast *forecast = outlook_on(run->step, engine->topology, nodes->nodes[i]);
@@ -492,6 +491,11 @@ void step_surveyed(void *argument, const struct ha_state *state)
     if (run->state != STEP_RUNNING || engine_aborted(engine))
         return; /* the run was wound up meanwhile */
     engine_journal_members(engine, state, false);
+    copy_settings(engine->method.at_start, state->members, state->count);
+    if (run->flap != NULL) {
+        flap_surveyed(run, state);
+        return;
+    }
     /* after a fault, a member that does not answer may be its effect and must not delay the step */
     if ((engine->method.injections == NULL || run->step->risks_all_data) &&
         ha_awaits_answer(state) && survey_again(run, state))

@@ -130,6 +130,7 @@ void ramp_inject(struct step_run *run, const struct target_nodes *nodes, const j
 void flap_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *params,
                  const struct ha_state *state);
 void flap_pause(struct step_run *run); /* when a period is over on all nodes */
+void flap_surveyed(struct step_run *run, const struct ha_state *state); /* before a later period */
 
 /* ---- until_healthy.c ---- */
 

@@ -7,6 +7,8 @@
 #include "lib/data/json.h"
 #include "lib/data/random.h"
 #include "orchestrator/engine/engine_state.h"
+#include "orchestrator/engine/steps/data_gate.h"
+#include "orchestrator/scenario/data_risk.h"
 
 enum { OBSERVED_MS = 500 }; /* room for the last observation of a fault that builds up */
 
@@ -34,13 +36,30 @@ static void switch_on(struct step_run *run, const struct ha_state *state)
                 state);
 }
 
-/* Without a survey, which would wait for the members that the fault has just cut off. */
+void flap_surveyed(struct step_run *run, const struct ha_state *state)
+{
+    const struct gate_answer answer = data_gate_ask(run, &run->flap->nodes, state);
+
+    if (answer.reason == NULL) {
+        switch_on(run, state);
+        return;
+    }
+    run->engine->method.refused |= answer.unproven;
+    step_skip(run, "-", answer.reason);
+    step_ended(run);
+}
+
+/* A survey waits for the members that the fault has just cut off, so only the data gate gets one.
+ */
 static void on_pause_over(void *argument)
 {
     struct step_run *run = argument;
 
     run->flap->repeated = true;
-    switch_on(run, &(struct ha_state){0});
+    if (risk_takes_copy(run->step))
+        step_survey(run);
+    else
+        switch_on(run, &(struct ha_state){0});
 }
 
 void flap_inject(struct step_run *run, const struct target_nodes *nodes, const json_t *params,

@@ -421,6 +421,17 @@ static enum status manual_settle(struct ha *ha, struct error *err)
     return gather_votes(ha->private_state, err);
 }
 
+static const char *why_no_promotion(const struct ha *ha, const struct ha_state *state)
+{
+    const struct runbook *runbook = ha->private_state;
+    struct election election;
+
+    elect_best(&runbook->memory, state, NULL, true, &election);
+    return election.chosen != NULL && (election.safe || ha->topology->ha.allow_loss)
+               ? NULL
+               : arena_strdup(state->arena, election.reason);
+}
+
 static void manual_end(struct ha *ha)
 {
     free_runbook(ha->private_state);
@@ -434,6 +445,7 @@ const struct ha_driver ha_manual = {
     .ordeal_may = HA_ROUTE | HA_POWER_ON | HA_STOP_SERVER | HA_REPOINT | HA_RESTORE,
     .whose = "Ordeal's built-in failover (ha: manual)",
     .check_failover = place_check_failover,
+    .why_no_promotion = why_no_promotion,
     .switchover = manual_switchover,
     .begin = manual_begin,
     .resume = manual_resume,

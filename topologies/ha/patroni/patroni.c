@@ -18,7 +18,8 @@
 #include "topologies/ha/patroni/patroni_lock.h"
 #include "topologies/ha/watch.h"
 
-enum { WATCHDOG_ASK_MS = 5000, SAFETY_MARGIN_S = 5 /* Patroni's default */ };
+enum { WATCHDOG_ASK_MS = 5000 };
+enum { SAFETY_MARGIN_S = 5, MAX_LAG_BYTES = 1048576 }; /* Patroni's defaults */
 
 struct patroni {
     struct watch *watch;
@@ -193,6 +194,8 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
         config = patroni_config_read(first_body(&configs), version);
         keep_settings(ha, arena, &config, json_object_get(first_body(&configs), "slots"), version);
         keep_slot_ttl(ha, first_body(&configs), version);
+        ha->settings.max_lag_bytes =
+            patroni_number(first_body(&configs), "maximum_lag_on_failover", MAX_LAG_BYTES);
         ha->settings.overridden = patroni_overridden(arena, first_body(&configs), &config);
     }
     TRY(refuse_silent(&configs, err));
@@ -240,6 +243,21 @@ static enum status patroni_state(struct ha *ha, struct arena *arena, struct ha_s
                                answer->node->name, answer->problem);
     }
     return STATUS_OK;
+}
+
+static const char *why_no_promotion(const struct ha *ha, const struct ha_state *state)
+{
+    bool synchronous = config_of(ha).synchronous_mode != PATRONI_SYNC_OFF;
+    int64_t primary_lsn = (int64_t) ha_primary(state)->lsn;
+
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++)
+        if (member->running && ha_is_candidate(member) &&
+            (synchronous ? member->sync
+                         : primary_lsn - (int64_t) member->lsn <= ha->settings.max_lag_bytes))
+            return NULL;
+    return synchronous ? "Patroni promotes only a synchronous standby, and none would be left"
+                       : "every standby is further behind than maximum_lag_on_failover";
 }
 
 static enum status patroni_begin(struct ha *ha, struct error *err)
@@ -307,6 +325,7 @@ const struct ha_driver ha_patroni = {
     .inspect = patroni_inspect,
     .predict = predict,
     .switchover = patroni_switchover,
+    .why_no_promotion = why_no_promotion,
     .begin = patroni_begin,
     .state = patroni_state,
     .attend = patroni_attend,

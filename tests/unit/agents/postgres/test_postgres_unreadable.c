@@ -65,7 +65,8 @@ START_TEST(a_segment_still_waits_for_the_archiver)
     must_shell("cd " DATA
                "; mkdir -p pg_wal/archive_status; touch pg_wal/1 pg_wal/archive_status/1.ready");
     failing = DATA "/pg_wal/1";
-    ck_assert_int_eq(pending_wal_save(arena, &session, 0, INT64_MAX, &left, &err), STATUS_OK);
+    ck_assert_int_eq(
+        pending_wal_save(arena, &session, (struct wal_push){0}, INT64_MAX, &left, &err), STATUS_OK);
     ck_assert_int_eq(left.left, 1);
     must_shell("test -e %s/1", left.kept_in);
 }

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-/* takes: 40 s */
+/* takes: 70 s */
 /*
  * node.erase on a real standby, whose volume also holds a stopped cluster, an old archive and a
- * user's files. Its primary is on another file system.
+ * user's files. Its primary is on another file system. Some cases first exchange the two roles.
  */
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "agents/fault/fault_wal.h"
 #include "faults/database.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -27,6 +28,8 @@
 #define ASIDE TOP "/ordeal-aside.test-erase/files"
 #define AS_POSTGRES "setpriv --reuid postgres --regid postgres --init-groups "
 #define ON_PRIMARY "psql -qAt -h 127.0.0.2 -U postgres -c "
+#define ON_MEMBER "psql -qAt -h 127.0.0.1 -U postgres -c "
+#define IS_BLOCKED "! " AS_POSTGRES "ls " DATA " 2>/dev/null"
 #define UNTIL(test) "for i in $(seq 300); do " test " && break; sleep 0.1; done; " test
 
 /* Of all that is not the member's data: type, owner, mode, and a checksum of the content. */
@@ -40,7 +43,10 @@ extern const struct fault fault_node_erase;
 
 static const struct fault *const fault = &fault_node_erase;
 static const struct fault_volume volumes[] = {{"data", TOP}, {"spare", "/tmp/volume-ext4"}};
-static const struct fault_peer peers[] = {{.name = "n2", .address = "127.0.0.1"}};
+static const struct fault_peer peers[] = {
+    {.name = "n1", .address = "127.0.0.2"},
+    {.name = "n2", .address = "127.0.0.1"},
+    {.name = "c1", .address = "127.0.0.3", .lacks_database = true}};
 static struct fault_database database = {.port = THROWAWAY_PORT,
                                          .superuser = {.user = "postgres", .database = "postgres"}};
 static struct disk_volume xfs, ext4;
@@ -93,12 +99,14 @@ static void setup(void)
     start_member();
     add_other_files();
     database.version = test_postgres_version();
+    database.bin = test_postgres_bin();
     context = (struct fault_context){.node = "n2",
                                      .uid = "test-erase",
                                      .deadline_ns = deadline_in_ms(60000),
                                      .data_directory = DATA,
                                      .database = &database,
-                                     .peer_count = 1,
+                                     .peer_count = 3,
+                                     .save_wal = fault_wal_save,
                                      .peers = peers,
                                      .volume_count = 2,
                                      .volumes = volumes};
@@ -111,20 +119,86 @@ static void teardown(void)
     drive_done();
     throwaway_stop(&member);
     throwaway_stop(&primary);
-    must_shell("rm -rf " TOP "/* " TOP "/.walg.json");
+    must_shell("rm -rf " TOP "/* " TOP "/.walg.json && chown postgres " TOP);
     disk_volume_down(&xfs);
     disk_volume_down(&ext4);
 }
 
-static json_t *erase(const char *params)
+/* The member cannot be rebuilt yet. */
+static json_t *begin_erase(const char *params)
 {
     json_t *record = drive_prepare(fault, &context, params);
 
     drive_expect(fault, &context, record, EFFECT_ABSENT);
     drive_inject(fault, &context, record);
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
-    must_shell("[ \"$(ls -A " TOP ")\" = ordeal-aside.test-erase ] && ! pg_isready -h 127.0.0.1");
+    must_shell("! find " TOP " -path '*/ordeal-aside.*' -prune -o ! -type d -print | grep . >&2 && "
+               "! pg_isready -h 127.0.0.1");
     return record;
+}
+
+static void await_unblocked(void)
+{
+    must_shell(UNTIL(AS_POSTGRES "ls " DATA " 2>/dev/null"));
+}
+
+static json_t *erase(void)
+{
+    json_t *record = begin_erase("{}");
+
+    await_unblocked();
+    return record;
+}
+
+/* The helper asks the members four times a second. */
+static void expect_blocked_with_data(void)
+{
+    must_shell("sleep 1; " IS_BLOCKED " && test -d " ASIDE "/15/main/base/1");
+}
+
+static void fill_volume(void)
+{
+    must_shell("cd " TOP
+               " && fallocate -l $(($(df -B1 --output=avail . | tail -n 1) - 20000000)) full");
+}
+
+/* Its archive_command needs a file of the volume and a variable, and fails until /tmp/open exists.
+ */
+static void make_member_primary(void)
+{
+    must_shell("rm -rf /tmp/archive /tmp/open; install -d -o postgres /tmp/archive && "
+               "echo 'test -e /tmp/open && cp $1 ${STORE:?}/$2' >" TOP "/push && " ON_MEMBER
+               "\"ALTER SYSTEM SET archive_command = 'sh " TOP "/push %%p %%f'\" "
+               "-c \"ALTER SYSTEM SET restore_command = 'cp /tmp/archive/%%f %%p'\"");
+    pg_ctl(primary.data, "stop");
+    must_shell("STORE=/tmp/archive " AS_POSTGRES "%s -s -D " DATA " -l /tmp/server.log "
+               "-o '-h 127.0.0.1 -k /tmp -c archive_mode=on' restart",
+               test_postgres_program("pg_ctl"));
+    pg_ctl(DATA, "promote");
+    must_shell(AS_POSTGRES "touch %s/standby.signal", primary.data);
+    pg_ctl(primary.data, "-o '-h 127.0.0.2 -c primary_conninfo=host=127.0.0.1' start");
+    must_shell(UNTIL(ON_MEMBER "'TABLE pg_stat_replication' | grep -q streaming"));
+}
+
+/* Appends the name of a complete segment to the file. */
+static void complete_segment(const char *file)
+{
+    must_shell(ON_MEMBER "'INSERT INTO t VALUES (3)' -c 'SELECT pg_walfile_name(pg_switch_wal())' "
+                         ">>%s",
+               file);
+}
+
+/* /tmp/early gets the names of two segments that the standby has, /tmp/late that of one it lacks.
+ */
+static void fall_behind(void)
+{
+    must_shell("rm -f /tmp/early /tmp/late");
+    complete_segment("/tmp/early");
+    complete_segment("/tmp/early");
+    must_shell(ON_MEMBER
+               "'INSERT INTO t VALUES (4)' && " UNTIL(ON_PRIMARY "'TABLE t' | grep -q 4"));
+    pg_ctl(primary.data, "-o '-h 127.0.0.2' restart");
+    complete_segment("/tmp/late");
 }
 
 static void expect_waiting(const json_t *record)
@@ -151,7 +225,7 @@ START_TEST(only_the_members_data_is_deleted_and_only_once_it_streams)
     must_shell("echo '# its own' >>" DATA "/pg_hba.conf && touch " DATA "/base/old " TOP
                "/wal/0000000100000000000000F0 && touch $(echo " TOP "/space/PG_%d_*)/old",
                database.version);
-    OWNED_JSON json_t *record = erase("{}");
+    OWNED_JSON json_t *record = erase();
 
     copy_from_primary();
     expect_waiting(record);
@@ -169,7 +243,7 @@ END_TEST
 
 START_TEST(an_early_undo_leaves_an_ha_manager_its_empty_directories)
 {
-    OWNED_JSON json_t *record = erase("{}");
+    OWNED_JSON json_t *record = erase();
 
     expect_waiting(record);
     copy_from_primary();
@@ -181,7 +255,7 @@ END_TEST
 START_TEST(without_a_manager_an_early_undo_returns_all_but_the_data)
 {
     context.ha.may_restart = true;
-    OWNED_JSON json_t *record = erase("{}");
+    OWNED_JSON json_t *record = erase();
 
     expect_waiting(record);
     must_shell("test -s " DATA "/server.key && test -s " DATA "/postgresql.conf && test -s " TOP
@@ -192,7 +266,7 @@ END_TEST
 
 START_TEST(a_rollback_gives_the_member_its_data_back)
 {
-    OWNED_JSON json_t *record = erase("{'rollback': true}");
+    OWNED_JSON json_t *record = begin_erase("{'rollback': true}");
 
     expect_all_back(record);
     ck_assert_int_eq(drive_number("displaced_files"), 0);
@@ -200,21 +274,30 @@ START_TEST(a_rollback_gives_the_member_its_data_back)
 }
 END_TEST
 
-START_TEST(nothing_is_rolled_back_into_a_rebuild_that_has_begun)
+START_TEST(nothing_is_rolled_back_once_a_rebuild_may_have_begun)
 {
-    OWNED_JSON json_t *record = erase("{'rollback': true}");
+    OWNED_JSON json_t *record = erase();
 
-    must_shell(AS_POSTGRES "mkdir -p " DATA);
+    pg_ctl(primary.data, "stop");
     expect_waiting(record);
-    must_shell("rmdir " DATA);
 }
 END_TEST
 
-START_TEST(the_data_goes_at_once_if_the_rebuild_needs_the_room)
+START_TEST(a_rebuild_needs_no_right_to_the_top_of_the_volume)
 {
-    must_shell("cd " TOP
-               " && fallocate -l $(($(df -B1 --output=avail . | tail -n 1) - 20000000)) full");
-    OWNED_JSON json_t *record = erase("{}");
+    must_shell("chown root " TOP " && chmod 755 " TOP);
+    OWNED_JSON json_t *record = erase();
+
+    copy_from_primary();
+    start_member();
+    expect_all_back(record);
+}
+END_TEST
+
+START_TEST(without_room_the_data_goes_before_the_rebuild)
+{
+    fill_volume();
+    OWNED_JSON json_t *record = erase();
 
     must_shell("test ! -e " ASIDE "/15/main/base && test -s " ASIDE "/15/main/server.key");
     copy_from_primary();
@@ -223,9 +306,105 @@ START_TEST(the_data_goes_at_once_if_the_rebuild_needs_the_room)
 }
 END_TEST
 
+START_TEST(without_a_promotion_the_primary_gets_all_its_data_back)
+{
+    make_member_primary();
+    fall_behind();
+    fill_volume();
+    OWNED_JSON json_t *record = begin_erase("{}");
+
+    ck_assert_int_eq(drive_number("unarchived_wal_bytes"), 3 << 24);
+    expect_blocked_with_data();
+    expect_all_back(record);
+    ck_assert_msg(strstr(drive_text(), "its old data") != NULL, "%s", drive_text());
+    pg_ctl(DATA, "-o '-h 127.0.0.1 -k /tmp' start");
+    must_shell("[ $(" ON_MEMBER "'SELECT count(*) FROM t') = 5 ]");
+}
+END_TEST
+
+START_TEST(a_member_that_does_not_answer_may_have_been_promoted)
+{
+    struct error err = {0};
+
+    make_member_primary();
+    pg_ctl(primary.data, "stop");
+    OWNED_JSON json_t *record = begin_erase("{}");
+
+    ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_CONFLICT);
+    ck_assert_msg(strstr(err.message, "n1 does not answer") != NULL, "%s", err.message);
+    expect_blocked_with_data();
+    pg_ctl(primary.data, "-o '-h 127.0.0.2' start");
+    expect_all_back(record);
+}
+END_TEST
+
+START_TEST(after_a_promotion_the_data_neither_returns_nor_goes_without_a_commit)
+{
+    struct error err = {0};
+
+    make_member_primary();
+    must_shell("touch /tmp/open && " ON_PRIMARY "'ALTER SYSTEM SET synchronous_standby_names = n3' "
+               "-c 'SELECT pg_reload_conf()'");
+    fill_volume();
+    OWNED_JSON json_t *record = begin_erase("{}");
+
+    pg_ctl(primary.data, "promote");
+    ck_assert_int_ne(fault_call_undo(fault, &context, record, &err), STATUS_OK);
+    ck_assert_msg(strstr(err.message, "not acknowledged a commit") != NULL, "%s", err.message);
+    expect_blocked_with_data();
+    must_shell(ON_PRIMARY "'ALTER SYSTEM RESET synchronous_standby_names' "
+                          "-c 'SELECT pg_reload_conf()'");
+    expect_waiting(record);
+    must_shell("test ! -e " ASIDE "/15/main/base");
+}
+END_TEST
+
+static json_t *erase_and_promote(const char *before_promotion)
+{
+    json_t *record = begin_erase("{}");
+
+    must_shell("%s", before_promotion);
+    pg_ctl(primary.data, "promote");
+    await_unblocked();
+    return record;
+}
+
+START_TEST(only_wal_from_before_the_fork_is_archived)
+{
+    make_member_primary();
+    fall_behind();
+    OWNED_JSON json_t *record = erase_and_promote("touch /tmp/open");
+
+    must_shell("echo 00000002.history | cat - /tmp/early >/tmp/wanted && "
+               "ls /tmp/archive | diff /tmp/wanted - >&2");
+    copy_from_primary();
+    start_member();
+    expect_all_back(record);
+    must_shell("! ls " TOP "/15 | grep unarchived");
+}
+END_TEST
+
+START_TEST(no_archived_file_is_overwritten_and_the_rest_is_kept)
+{
+    make_member_primary();
+    fall_behind();
+    OWNED_JSON json_t *record = erase_and_promote(
+        "cd /tmp/archive && cp " ASIDE "/wal/$(head -n 1 /tmp/early) . && "
+        "echo other >$(tail -n 1 /tmp/early) && chown postgres * && touch -d 2001-01-01 * && "
+        "touch /tmp/open");
+
+    must_shell("[ $(find /tmp/archive -type f -mtime +9 | wc -l) = 2 ]");
+    copy_from_primary();
+    start_member();
+    expect_all_back(record);
+    must_shell("[ $(ls " TOP "/15/unarchived-wal-n2-test-erase) = $(tail -n 1 /tmp/early) ]");
+    ck_assert_msg(strstr(drive_text(), "unarchived WAL is kept in") != NULL, "%s", drive_text());
+}
+END_TEST
+
 START_TEST(no_file_returns_into_a_link_or_a_directory_of_another_user)
 {
-    OWNED_JSON json_t *record = erase("{'rollback': true}");
+    OWNED_JSON json_t *record = begin_erase("{'rollback': true}");
 
     must_shell("rm -rf /tmp/victim; mkdir /tmp/victim && ln -s /tmp/victim " TOP "/home");
     must_shell(AS_POSTGRES "mkdir " TOP "/old-archive");
@@ -308,18 +487,25 @@ END_TEST
 int main(void)
 {
     const char *why = throwaway_isolate();
-    const TTest *const tests[] = {only_the_members_data_is_deleted_and_only_once_it_streams,
-                                  an_early_undo_leaves_an_ha_manager_its_empty_directories,
-                                  without_a_manager_an_early_undo_returns_all_but_the_data,
-                                  a_rollback_gives_the_member_its_data_back,
-                                  nothing_is_rolled_back_into_a_rebuild_that_has_begun,
-                                  the_data_goes_at_once_if_the_rebuild_needs_the_room,
-                                  no_file_returns_into_a_link_or_a_directory_of_another_user,
-                                  a_volume_without_the_members_data_only_has_its_files_set_aside,
-                                  another_running_server_is_refused_even_for_a_tablespace,
-                                  an_archive_is_refused_only_while_it_is_in_use,
-                                  a_layout_that_could_not_be_set_aside_or_rebuilt_is_refused,
-                                  an_injection_that_stops_half_way_is_rolled_back};
+    const TTest *const tests[] = {
+        only_the_members_data_is_deleted_and_only_once_it_streams,
+        an_early_undo_leaves_an_ha_manager_its_empty_directories,
+        without_a_manager_an_early_undo_returns_all_but_the_data,
+        a_rollback_gives_the_member_its_data_back,
+        nothing_is_rolled_back_once_a_rebuild_may_have_begun,
+        a_rebuild_needs_no_right_to_the_top_of_the_volume,
+        without_room_the_data_goes_before_the_rebuild,
+        without_a_promotion_the_primary_gets_all_its_data_back,
+        a_member_that_does_not_answer_may_have_been_promoted,
+        after_a_promotion_the_data_neither_returns_nor_goes_without_a_commit,
+        only_wal_from_before_the_fork_is_archived,
+        no_archived_file_is_overwritten_and_the_rest_is_kept,
+        no_file_returns_into_a_link_or_a_directory_of_another_user,
+        a_volume_without_the_members_data_only_has_its_files_set_aside,
+        another_running_server_is_refused_even_for_a_tablespace,
+        an_archive_is_refused_only_while_it_is_in_use,
+        a_layout_that_could_not_be_set_aside_or_rebuilt_is_refused,
+        an_injection_that_stops_half_way_is_rolled_back};
 
     if (why == NULL) {
         disk_volume_make("xfs", &xfs);

@@ -167,13 +167,15 @@ START_TEST(what_a_library_left_is_pushed_by_the_archiver)
 
     OWNED_ARENA struct arena *paths = arena_new();
     struct pending_wal left;
-    ck_assert_int_eq(pending_wal_save(paths, &session, 0, INT64_MAX, &left, NULL), STATUS_OK);
+    ck_assert_int_eq(
+        pending_wal_save(paths, &session, (struct wal_push){0}, INT64_MAX, &left, NULL), STATUS_OK);
     ck_assert_int_eq(left.archived, 0);
     ck_assert_int_ge(left.left, 1);
     must_shell("cd %s && for f in *; do cmp $f %s/pg_wal/$f || exit; done", left.kept_in,
                server.data);
     session.archive = archive;
-    ck_assert_int_eq(pending_wal_save(paths, &session, 0, INT64_MAX, &left, NULL), STATUS_OK);
+    ck_assert_int_eq(
+        pending_wal_save(paths, &session, (struct wal_push){0}, INT64_MAX, &left, NULL), STATUS_OK);
     ck_assert_int_ge(left.archived, 1);
     ck_assert_int_eq(left.left, 0);
     must_shell("[ $(find " REPOSITORY "/archive -name '*.lz4' | wc -l) = %d ]", left.archived);
