@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "faults/common/setting_list.h"
+#include "faults/patroni/patroni_change.h"
 #include "faults/patroni/patroni_edit.h"
 #include "lib/base/owned.h"
 #include "lib/base/text.h"
@@ -22,30 +23,39 @@ struct key {
     const char *name;
     enum kind kind;
     int64_t minimum; /* Patroni overrides less */
+    int64_t maximum;
 };
+
+/* The lock of a leader that has died keeps its ttl after the undo. */
+enum { TTL_MAX = 3600 };
+#define BYTES_MAX (INT64_C(1) << 53) /* JSON parsers keep it exactly */
 
 /* Those that patroni.yml cannot override, and whose effect ends with their value. */
 static const struct key keys[] = {
-    {"ttl", INTEGER, 20},
-    {"loop_wait", INTEGER, 1},
-    {"retry_timeout", INTEGER, 3},
-    {"primary_start_timeout", INTEGER, 0},
-    {"primary_stop_timeout", INTEGER, 0},
-    {"maximum_lag_on_failover", INTEGER, 0},
-    {"maximum_lag_on_syncnode", INTEGER, -1},
-    {"failsafe_mode", BOOLEAN, 0},
-    {"check_timeline", BOOLEAN, 0},
-    {"synchronous_mode", BOOLEAN_OR_QUORUM, 0},
-    {"synchronous_mode_strict", BOOLEAN, 0},
-    {"synchronous_node_count", INTEGER, 1},
+    {"ttl", INTEGER, 20, TTL_MAX},
+    {"loop_wait", INTEGER, 1, PATRONI_LOOP_WAIT_MAX},
+    {"retry_timeout", INTEGER, 3, TTL_MAX},
+    {"primary_start_timeout", INTEGER, 0, INT32_MAX},
+    {"primary_stop_timeout", INTEGER, 0, INT32_MAX},
+    {"maximum_lag_on_failover", INTEGER, 0, BYTES_MAX},
+    {"maximum_lag_on_syncnode", INTEGER, -1, BYTES_MAX},
+    {"failsafe_mode", BOOLEAN, 0, 0},
+    {"check_timeline", BOOLEAN, 0, 0},
+    {"synchronous_mode", BOOLEAN_OR_QUORUM, 0, 0},
+    {"synchronous_mode_strict", BOOLEAN, 0, 0},
+    {"synchronous_node_count", INTEGER, 1, INT32_MAX},
 };
 
 /* Patroni's CMDLINE_OPTIONS, less those that setting_list.c refuses or that stay in the file. */
 static const struct key controlled[] = {
-    {"max_connections", INTEGER, 25},          {"max_wal_senders", INTEGER, 3},
-    {"max_prepared_transactions", INTEGER, 0}, {"max_locks_per_transaction", INTEGER, 32},
-    {"max_replication_slots", INTEGER, 4},     {"max_worker_processes", INTEGER, 2},
-    {"track_commit_timestamp", BOOLEAN, 0},    {"wal_log_hints", BOOLEAN, 0},
+    {"max_connections", INTEGER, 25, INT32_MAX},
+    {"max_wal_senders", INTEGER, 3, INT32_MAX},
+    {"max_prepared_transactions", INTEGER, 0, INT32_MAX},
+    {"max_locks_per_transaction", INTEGER, 32, INT32_MAX},
+    {"max_replication_slots", INTEGER, 4, INT32_MAX},
+    {"max_worker_processes", INTEGER, 2, INT32_MAX},
+    {"track_commit_timestamp", BOOLEAN, 0, 0},
+    {"wal_log_hints", BOOLEAN, 0, 0},
 };
 
 static const struct {
@@ -92,11 +102,15 @@ static enum status integer_of(const struct key *key, const char *text, json_t **
     char *end;
     int64_t number = strtoll(text, &end, 10);
 
-    if (end == text || *end != '\0' || number > INT64_C(1) << 53)
+    if (end == text || *end != '\0')
         return error_set(err, STATUS_INVALID, "%s: '%.64s' is not an integer", key->name, text);
     if (number < key->minimum)
         return error_set(err, STATUS_INVALID, "%s: Patroni does not use a value below %" PRId64,
                          key->name, key->minimum);
+    if (number > key->maximum)
+        return error_set(err, STATUS_INVALID,
+                         "%s: %.64s is too large; at most %" PRId64 " is supported", key->name,
+                         text, key->maximum);
     *ret_value = json_integer(number);
     return STATUS_OK;
 }

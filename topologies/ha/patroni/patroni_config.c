@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "faults/patroni/patroni_keys.h"
 #include "lib/data/json.h"
@@ -222,7 +223,11 @@ static const char *remedy(struct arena *arena, const struct patroni_config *conf
                           const struct topology *topology)
 {
     struct patroni_config faster = *config;
+    /* Longer times cannot keep the promise, and the cluster's own may be of any size. */
+    int64_t too_long = MAX(topology->promise.failover_ms / SECOND_MS, TTL_MIN) + 1;
 
+    faster.ttl = MIN(faster.ttl, too_long);
+    faster.loop_wait = MIN(faster.loop_wait, too_long);
     while (hasten(&faster))
         if (worst_ms(&faster, topology) <= topology->promise.failover_ms)
             return arena_printf(

@@ -270,6 +270,7 @@ START_TEST(the_advised_settings_keep_the_promise)
         topology.promise.failover_ms = promise_ms;
         follow_advice(slow);
     }
+    follow_advice("'synchronous_mode':true,'ttl':99999999999999,'loop_wait':999999999999");
     topology.promise.failover_ms = worst_ms;
     ck_assert_ptr_null(settings_of(slow).failover_advice);
     topology.promise.failover_ms = 15000;
