@@ -162,6 +162,13 @@ enum fault_cost fault_cost(const struct fault *fault, const json_t *params)
                : fault->cost;
 }
 
+bool fault_leaves_gap(const struct fault *fault, const json_t *params)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    return fault->leaves_gap != NULL && fault->leaves_gap(read_params(arena, fault, params));
+}
+
 /* --- calls on a node ------------------------------------------------------------------------- */
 
 static struct fault_context *with_arena(struct arena *arena, const struct fault_context *context)

@@ -157,6 +157,9 @@ struct fault {
     enum fault_failure (*failure)(const struct fault_params *params);
     /* Optional and pure: with these parameters it costs nothing. */
     bool (*is_harmless)(const struct fault_params *params);
+    /* Optional and pure: with these parameters it can leave the archive a gap that no undo closes.
+     */
+    bool (*leaves_gap)(const struct fault_params *params);
     /* Optional and pure: enum fault_impact, or-ed. See fault_impact(). */
     unsigned (*impact)(const struct fault_params *params);
     /*

@@ -72,6 +72,7 @@ struct fault_variant {
 unsigned fault_impact(const struct fault *fault, const json_t *params);
 /* The descriptor's `cost`, unless these parameters are harmless. */
 enum fault_cost fault_cost(const struct fault *fault, const json_t *params);
+bool fault_leaves_gap(const struct fault *fault, const json_t *params);
 const char *fault_cost_text(enum fault_cost cost);
 /* Appends where the context's node has `which`: enum fault_paths, or-ed. */
 void fault_add_paths(unsigned which, const struct fault_context *context, json_t *paths);

@@ -2,6 +2,7 @@
 # archive_command reports success but stores nothing. No cluster withstands this, so the run MUST
 # FAIL and name the missing segments. It shows that the checks can read your archive, and whether
 # your own monitoring notices. The WAL gap is permanent: take a base backup afterwards.
+# Except on a lab, it needs --risk-all-data.
 schema: ordeal/scenario-1
 title: Make archive_command discard WAL; the run must fail
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

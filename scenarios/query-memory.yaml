@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # Stale statistics after a bulk load make queries exceed work_mem many times over. Shows the
-# immediate relief (canceling the longest query) and the fix (ANALYZE). No failover may follow.
+# immediate relief (canceling Ordeal's longest query) and the fix (ANALYZE). No failover may follow.
 schema: ordeal/scenario-1
 title: Run queries that use far more memory than work_mem
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }
@@ -19,7 +19,8 @@ method:
   - name: cancel
     fault: postgres.terminate
     target: { role: primary }
-    with: { action: cancel, state: active, running: 200ms, count: 1, first: longest, workload: yes }
+    with:
+      { sessions: ordeal, action: cancel, state: active, running: 200ms, count: 1, first: longest }
     at: stale + 14s
     optional: yes
     expect: { restart: no }

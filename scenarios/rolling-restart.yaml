@@ -12,7 +12,9 @@ method:
   - name: multixacts
     fault: postgres.multixact
     target: { role: client }
-    with: { kind: savepoint, clients: 2, updaters: 0, parents: 100, reach: multixacts }
+    # With the interval, 30 minutes take under 1% of the transaction IDs on any hardware.
+    with:
+      { kind: savepoint, clients: 2, updaters: 0, parents: 100, interval: 1ms, reach: multixacts }
     for: 30m
     until: done
   - name: standbys

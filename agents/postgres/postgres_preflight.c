@@ -22,6 +22,7 @@
 #include "agents/postgres/url_server.h"
 #include "faults/common/local_server.h"
 #include "faults/common/server_settings.h"
+#include "faults/connections/id_space.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/text.h"
@@ -118,6 +119,9 @@ static const char wal_query[] =
     " greatest(extract(epoch FROM now() - min(modification))::bigint, 0)) FROM files WHERE "
     "complete";
 
+static const char ids_query[] = "SELECT json_build_object('transaction', " TRANSACTION_IDS_LEFT
+                                ", 'multixact', " MULTIXACT_IDS_LEFT ")";
+
 static const char *setting_names(struct arena *arena)
 {
     const char *names = "";
@@ -184,6 +188,7 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     add_alter_system(call, connection, *ret_facts);
     add_optional(call, connection, "archiver", archiver_query, *ret_facts);
     add_queue_max(call->session, *ret_facts);
+    add_optional(call, connection, "ids_left", ids_query, *ret_facts);
     add_optional(call, connection, "wal", wal_query, *ret_facts);
     postgres_add_resources(connection, call->session->database.data, call->deadline_ns, *ret_facts);
     if (json_flag(*ret_facts, "in_recovery", false))
@@ -335,6 +340,7 @@ static enum status ask_through_url(const struct method_call *call, json_t **ret_
                      err));
     hidden_fill_settings(json_object_get(*ret_facts, "settings"));
     json_object_set_new(*ret_facts, "data_bytes", json_integer(0)); /* it needs privileges */
+    add_optional(call, connection, "ids_left", ids_query, *ret_facts);
     TRY(url_server_access(connection, call->deadline_ns, *ret_facts, err));
     TRY(postgres_query_json(connection,
                             pg_as_creator(arena, connection, workload_query, call->deadline_ns),

@@ -7,6 +7,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "faults/connections/id_space.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -21,13 +22,11 @@ static const char shared_bytes_query[] =
     "SELECT coalesce(sum(allocated_size), 0) FROM pg_shmem_allocations"
     " WHERE coalesce(current_setting('huge_page_size', true), '0') = '0'";
 
-/* A file has 32 pages, which hold groups of 4 members in 20 bytes. */
 static const char multixact_query[] =
     "SELECT json_build_object("
-    "'members', count(*) * 32 * (current_setting('block_size')::int / 20 * 4),"
+    "'members', " MULTIXACT_MEMBERS_USED ","
     "'age', (SELECT max(mxid_age(datminmxid)) FROM pg_database),"
-    "'freeze_max_age', current_setting('autovacuum_multixact_freeze_max_age')::int)"
-    " FROM pg_ls_dir('pg_multixact/members')";
+    "'freeze_max_age', current_setting('autovacuum_multixact_freeze_max_age')::int)";
 
 /* The lowest limit of the backend's cgroup and those above it applies. */
 static void add_capacity(pid_t backend, json_t *facts)

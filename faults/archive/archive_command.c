@@ -164,6 +164,11 @@ static bool is_harmless(const struct fault_params *params)
     return params->kind != NULL && strcmp(params->kind, "lie") != 0 && !shortens(params->kind);
 }
 
+static bool leaves_gap(const struct fault_params *params)
+{
+    return !is_harmless(params);
+}
+
 const struct fault fault_archive_command = {
     .abi = FAULT_ABI,
     .name = "archive.command",
@@ -177,6 +182,7 @@ const struct fault fault_archive_command = {
     .cost = COST_ARCHIVE,
     .paths = PATHS_SETTINGS,
     .is_harmless = is_harmless,
+    .leaves_gap = leaves_gap,
     .application_data =
         "if `kind` is `lie`, `empty` or `cut`, reports success for WAL that the archive never gets",
     .excludes = "postgres-settings",

@@ -226,6 +226,11 @@ static bool is_harmless(const struct fault_params *params)
     return params->kind != NULL && strcmp(params->kind, "damage") != 0;
 }
 
+static bool leaves_gap(const struct fault_params *params)
+{
+    return !is_harmless(params);
+}
+
 const struct fault fault_archive_store = {
     .abi = FAULT_ABI,
     .name = "archive.store",
@@ -239,6 +244,7 @@ const struct fault fault_archive_store = {
     .cost = COST_ARCHIVE,
     .paths = PATHS_SETTINGS,
     .is_harmless = is_harmless,
+    .leaves_gap = leaves_gap,
     .application_data =
         "with `kind: damage`, the archive may keep damaged WAL segments and backups",
     .excludes = "postgres-settings",

@@ -376,10 +376,17 @@ static enum status check_connection_limit(const struct fault_context *context, s
     return STATUS_UNSUPPORTED;
 }
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return strcmp(params->query, "SELECT 1") == 0;
+}
+
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
     TRY(storm_fault_supported(&storm_fault, context, params, route_of(params), err));
+    if (!is_harmless(params))
+        TRY(storm_can_write(context, err));
     return route_of(params).direct && kind_of(params) == STORM_HOLD
                ? check_connection_limit(context, clients_of(params), err)
                : STATUS_OK;
@@ -462,11 +469,6 @@ static unsigned causes(const struct fault_params *params, const json_t *numbers)
 
     (void) numbers;
     return clients_of(params) >= STORM_CLIENTS ? CAUSES_CONNECTION_STORM : 0;
-}
-
-static bool is_harmless(const struct fault_params *params)
-{
-    return strcmp(params->query, "SELECT 1") == 0;
 }
 
 const struct fault fault_postgres_connect_storm = {

@@ -340,10 +340,16 @@ static const struct storm_fault storm_fault = {
     .numbers = numbers_json,
 };
 
+static bool is_harmless(const struct fault_params *params)
+{
+    return strcmp(params->query, "SELECT 1") == 0 || strcmp(params->query, "catalog") == 0;
+}
+
 static enum status supported(const struct fault_context *context, const struct fault_params *params,
                              struct error *err)
 {
-    return storm_fault_supported(&storm_fault, context, params, STORM_ROUTE(params), err);
+    TRY(storm_fault_supported(&storm_fault, context, params, STORM_ROUTE(params), err));
+    return is_harmless(params) ? STATUS_OK : storm_can_write(context, err);
 }
 
 static enum status inject(const struct fault_context *context, const struct undo_record *record,
@@ -471,11 +477,6 @@ static unsigned causes(const struct fault_params *params, const json_t *numbers)
     if (choice_is(params->reach, "swap"))
         return CAUSES_SWAPPING;
     return choice_is(params->reach, "crash") ? CAUSES_OOM_KILL : 0;
-}
-
-static bool is_harmless(const struct fault_params *params)
-{
-    return strcmp(params->query, "SELECT 1") == 0 || strcmp(params->query, "catalog") == 0;
 }
 
 const struct fault fault_postgres_connections = {

@@ -4,6 +4,7 @@
 #include <sys/param.h>
 
 #include "faults/common/needs.h"
+#include "faults/connections/id_space.h"
 #include "faults/connections/storm_sources.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -14,6 +15,12 @@ enum status storm_can_hold(const struct storm_plan *plan, struct error *err)
     for (size_t i = 0; plan->hosts != NULL && i < plan->host_count; i++)
         TRY(storm_has_ports(&plan->hosts[i], plan->clients, err));
     return STATUS_OK;
+}
+
+enum status storm_can_write(const struct fault_context *context, struct error *err)
+{
+    return id_space_supported(context, &(struct id_use){.per_second = {SESSION_RATE, SESSION_RATE}},
+                              err);
 }
 
 enum status storm_refuse_url(bool condition, const char *what, const char *why, struct error *err)

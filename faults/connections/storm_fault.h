@@ -35,6 +35,8 @@ RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), OPTIONAL(A(stress_database), dat
  * and has the node as many ports for one of the servers? All clients may come to one.
  */
 MUST_CHECK enum status storm_can_hold(const struct storm_plan *plan, struct error *err);
+/* For fault.supported, of clients that run a query of the user's own, which may write. */
+MUST_CHECK enum status storm_can_write(const struct fault_context *context, struct error *err);
 /* For fault.fit_url: STATUS_UNSUPPORTED if the condition holds. `what` names the parameter. */
 MUST_CHECK enum status storm_refuse_url(bool condition, const char *what, const char *why,
                                         struct error *err);

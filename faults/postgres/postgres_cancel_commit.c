@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "faults/postgres/own_sessions.h"
 #include "faults/postgres/stress.h"
 
 enum { SETTLE_MS = 1000, PAUSE_MAX_MS = 60000 };
@@ -17,17 +18,20 @@ PARAMS(
             "cancel: the commit returns with a warning; terminate: the client loses its session"),
     DEFAULT(DURATION, every, "2ms", .minimum = 1, .maximum = PAUSE_MAX_MS,
             .help = "interval between checks for waiting sessions"),
-    STORM_TARGET_PARAMS);
+    SESSIONS_PARAM, STORM_TARGET_PARAMS);
 
 enum figure { STRUCK, WAITING, FIGURES };
 
 /* --- the work -------------------------------------------------------------------------------- */
 
-/* Ordeal's own load is the application; who controls, samples and watches is spared. */
 #define WAITS_FOR_STANDBY                                                                          \
     " wait_event = 'SyncRep' AND backend_type = 'client backend' AND pid <> pg_backend_pid()"      \
-    " AND application_name !~"                                                                     \
-    " '^ordeal[ -](amcheck|control|fault|lab|rebuild|rewind|sampler|verify|watch)'"
+    " AND NOT" IS_CONTROL_SESSION
+
+static bool is_harmless(const struct fault_params *params)
+{
+    return choice_is(params->sessions, "ordeal");
+}
 
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const struct fault_params *params)
@@ -41,9 +45,10 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         arena,
         "CREATE FUNCTION strike() RETURNS void LANGUAGE sql SECURITY DEFINER SET search_path = %s,"
         " pg_temp AS $$ INSERT INTO struck SELECT count(*) FROM (SELECT %s(pid) AS done"
-        " FROM pg_stat_activity WHERE" WAITS_FOR_STANDBY ") AS ended WHERE done HAVING count(*) > 0"
+        " FROM pg_stat_activity WHERE" WAITS_FOR_STANDBY
+        "%s) AS ended WHERE done HAVING count(*) > 0"
         " $$",
-        stress_schema(arena, context), function);
+        stress_schema(arena, context), function, is_harmless(params) ? " AND" IS_LOAD_SESSION : "");
     return (struct stress){
         .title = "postgres.cancel-commit",
         .setup = setup,
@@ -52,6 +57,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .works = {{arena_printf(arena, "SELECT strike(); SELECT pg_sleep(%.3f)",
                                 (double) params->every / 1000),
                    1}},
+        .uses = {.per_second = {1000.0 / (double) params->every}},
         .sample_sql = "SELECT (SELECT sum(sessions)::bigint FROM struck),"
                       " (SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep')",
         .figure_count = FIGURES,
@@ -88,8 +94,9 @@ const struct fault fault_postgres_cancel_commit = {
     .loses = "the durability promise for these commits: they exist only on the primary, and a "
              "failover at that time loses them",
     .cost = COST_APPLICATION_DATA,
-    .application_data =
-        "the application's commits also stop waiting for a standby, so a failover can lose them",
+    .is_harmless = is_harmless,
+    .application_data = "with `sessions: all`, the application's commits also stop waiting for a "
+                        "standby, so a failover can lose them",
     .excludes = "postgres-cancel-commit",
     .settles_ms = settles_ms,
     .example = {.target = "c1", .with = "action=terminate", .hold_ms = 2000},

@@ -72,6 +72,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                   {arena_printf(arena, "SELECT flush(); SELECT pg_sleep(%.3f)",
                                 (double) params->every / 1000),
                    1}},
+        .uses = {.per_second = {SESSION_RATE * (double) params->clients}},
         .sample_sql = sample_sql_of(arena, context->database->version),
         .figure_count = FIGURES,
     };

@@ -78,6 +78,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                                 " SELECT pg_sleep(0.01)",
                                 table),
                    (size_t) params->clients}},
+        .uses = {.per_second = {1000.0 / (double) (params->hold + params->pause)}},
         .sample_sql = arena_printf(
             arena,
             "SELECT count(*), CASE WHEN pg_has_role('pg_read_all_stats', 'USAGE')"

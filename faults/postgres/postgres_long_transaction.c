@@ -51,6 +51,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                   {"BEGIN ISOLATION LEVEL REPEATABLE READ; INSERT INTO hot VALUES (0, 0);"
                    " SELECT pg_sleep(1000000)",
                    strcmp(holder, "session") == 0 ? 1 : 0}},
+        .uses = {.per_second = {SESSION_RATE * (double) params->clients}},
         .sample_sql = "SELECT greatest((SELECT max(age(backend_xmin)) FROM pg_stat_activity),"
                       " (SELECT max(age(transaction)) FROM pg_prepared_xacts))::bigint,"
                       " pg_relation_size('hot'), (SELECT n_dead_tup FROM pg_stat_all_tables"

@@ -37,6 +37,8 @@ PARAMS(
             .help = "with foreign-key: rows per insert"),
     DEFAULT(DURATION, pause, "1s", .maximum = PAUSE_MAX_MS,
             .help = "how long an updater keeps its transaction open"),
+    DEFAULT(DURATION, interval, "0s", .maximum = PAUSE_MAX_MS,
+            .help = "how long a client waits before each statement; its latency includes that"),
     OPTIONAL(
         CHOICE, oldest, .choices = "session|prepared",
         .help =
@@ -174,6 +176,28 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
     return copy;
 }
 
+/* Each subtransaction locks the row again, and any session can be a member of any MultiXact. */
+static struct id_use uses_of(const struct fault_params *params)
+{
+    double each = choice_is(params->kind, "exception")   ? 5
+                  : choice_is(params->kind, "savepoint") ? 3
+                                                         : 1;
+    double statements =
+        (double) params->clients / (1.0 / SESSION_RATE + (double) params->interval / 1000);
+    double updates =
+        (double) params->updaters / (1.0 / SESSION_RATE + (double) params->pause / 1000);
+    double ids = each * statements + updates;
+
+    return (struct id_use){.per_second = {ids, ids, ids * each * (double) (params->clients + 2)}};
+}
+
+static const char *after_interval(struct arena *arena, int64_t interval_ms, const char *sql)
+{
+    if (interval_ms == 0)
+        return sql;
+    return arena_printf(arena, "SELECT pg_sleep(%.3f); %s", (double) interval_ms / 1000, sql);
+}
+
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const struct fault_params *params)
 {
@@ -187,13 +211,15 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .setup = setup_of(arena, context, params),
         .session = choice_is(params->commit, "cluster") ? "" : "SET synchronous_commit = local",
         .work_count = 4,
-        .works = {{text_of(arena, params, parents), (size_t) params->clients},
+        .works = {{after_interval(arena, params->interval, text_of(arena, params, parents)),
+                   (size_t) params->clients},
                   {arena_printf(arena, UPDATE "SELECT pg_sleep(%.3f)", parents,
                                 (double) pause_ms / 1000),
                    (size_t) params->updaters},
                   {"SELECT FROM parent WHERE id = 1 FOR KEY SHARE; SELECT pg_sleep(1000000)",
                    stays ? 1 : 0},
                   {"SELECT pg_sleep(0.1)", freeze ? 1 : 0, .then = "VACUUM (FREEZE) parent"}},
+        .uses = uses_of(params),
         .sample_sql = sample_sql_of(arena),
         .figure_count = FIGURES,
     };

@@ -86,6 +86,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     double rate = params->rate.value;
     double until = params->until / 100 * SPACE;
     double locks = rate > 0 ? rate / TURNS / (double) (holders + 1) : SPACE;
+    double per_second = MIN(TURNS * (MAX(locks, 1) + 1), SESSION_RATE);
 
     if (context->database->version >= 19) /* USED_FUNCTION would misread its offsets of 8 bytes */
         return (struct stress){
@@ -110,6 +111,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                                 " END $$",
                                 TURNS, MAX(locks, 1), until),
                    1}},
+        .uses = {.per_second = {per_second, per_second}, .is_purpose = true},
         .sample_sql =
             "SELECT used(), (SELECT members FROM made),"
             " (SELECT (extract(epoch FROM spent) * 1000000)::bigint FROM made),"

@@ -61,6 +61,14 @@ static const char *writing(struct arena *arena, const struct fault_params *param
                         count, count, (double) params->pause / 1000);
 }
 
+/* Each subtransaction takes a transaction ID, and at least 5 us. */
+static double most_per_second(const struct fault_params *params)
+{
+    double ids = (double) params->subtransactions + 1;
+
+    return (double) params->clients * ids / (ids * 5e-6 + (double) params->pause / 1000);
+}
+
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const struct fault_params *params)
 {
@@ -77,6 +85,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .work_count = 2,
         .works = {{writing(arena, params), (size_t) params->clients},
                   {"SELECT sum(value) FROM written", (size_t) params->readers}},
+        .uses = {.per_second = {most_per_second(params)}},
         .sample_sql =
             arena_printf(arena, "SELECT %s, %s FROM pg_stat_slru WHERE name ILIKE 'subtrans%%'",
                          counters, stress_privileged(STRESS_REPLAY_LAG)),

@@ -12,6 +12,7 @@
 #include "faults/common/local_server.h"
 #include "faults/common/needs.h"
 #include "faults/fault.h"
+#include "faults/postgres/own_sessions.h"
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
@@ -43,7 +44,8 @@ PARAMS(
             .help = "terminate the session, or cancel only its current statement"),
     DEFAULT(BOOLEAN, workload, "no",
             .help = "include the sessions of Ordeal's workload; its control and sampling sessions "
-                    "are always excluded"));
+                    "are always excluded"),
+    SESSIONS_PARAM);
 
 /* The result of the query `choose`. A session is [pid, its start, the start of its statement]. */
 STRUCT(chosen, REQUIRED(INT, matching), REQUIRED(BITS(62), held), REQUIRED(VALUE_LIST, sessions));
@@ -71,9 +73,9 @@ RECORD(REQUIRED(A(local_server), server), REQUIRED(TEXT, data_directory), REQUIR
     " CASE $5 WHEN '' THEN true WHEN 'idle-in-transaction' THEN state ~ '^idle in transaction'"    \
     " WHEN 'lock-wait' THEN wait_event_type = 'Lock' WHEN 'sync-wait' THEN wait_event = 'SyncRep'" \
     " ELSE state = $5 END"
-#define NOT_OURS                                                                                   \
-    " (application_name !~ '^ordeal' OR $11::boolean AND application_name !~"                      \
-    " '^ordeal[ -](amcheck|control|fault|lab|rebuild|rewind|sampler|verify|watch)')"
+#define MAY_BE_HIT                                                                                 \
+    " NOT" IS_CONTROL_SESSION " AND CASE $12 WHEN 'ordeal' THEN" IS_LOAD_SESSION                   \
+    " ELSE $11::boolean OR application_name !~ '^ordeal' END"
 
 static const char choose[] =
     "WITH found AS (SELECT pid, " SESSION_START " AS started, " STATEMENT_START " AS asked,"
@@ -81,7 +83,7 @@ static const char choose[] =
     " AND $2 IN ('', usename::text) AND $3 IN ('', datname::text) AND $4 IN ('', application_name)"
     " AND" IN_STATE
     " AND ($6::bigint = 0 OR clock_timestamp() - xact_start >= $6::bigint * interval '1 ms')"
-    " AND ($10 = 'terminate' OR state = 'active') AND" NOT_OURS "),"
+    " AND ($10 = 'terminate' OR state = 'active') AND" MAY_BE_HIT "),"
     " placed AS (SELECT *, count(*) OVER () AS matching, row_number() OVER (ORDER BY"
     " CASE WHEN $9 = 'longest' THEN xact_start END,"
     " CASE WHEN $9 = 'newest' THEN -started ELSE started END, pid) AS place FROM found)"
@@ -132,7 +134,8 @@ static enum status prepare(const struct fault_context *context, const struct fau
                      params->share.known ? params->share.value : ALL_PERCENT),
         params->first,
         params->action,
-        params->workload ? "true" : "false"};
+        params->workload ? "true" : "false",
+        params->sessions};
     OWNED_PG PGconn *connection = NULL;
     json_t *chosen = NULL;
 
@@ -147,7 +150,7 @@ static enum status prepare(const struct fault_context *context, const struct fau
     if (values_count(record->chosen.sessions) > 0)
         return STATUS_OK;
     error_set(err, STATUS_NOT_FOUND, "no PostgreSQL session matches the parameters");
-    if (!params->workload)
+    if (!params->workload && choice_is(params->sessions, "all"))
         error_hint(err, "Ordeal's own workload is excluded. Set workload=yes to include it.");
     return STATUS_NOT_FOUND;
 }
@@ -266,7 +269,7 @@ static enum status observe(const struct fault_context *context, const struct und
 
 static bool is_harmless(const struct fault_params *params)
 {
-    return strcmp(params->type, "client") != 0;
+    return strcmp(params->type, "client") != 0 || choice_is(params->sessions, "ordeal");
 }
 
 const struct fault fault_postgres_terminate = {
@@ -281,8 +284,8 @@ const struct fault fault_postgres_terminate = {
              "only on the primary",
     .cost = COST_APPLICATION_DATA,
     .is_harmless = is_harmless,
-    .application_data =
-        "the application's commits may stop waiting for a standby, so a failover can lose them",
+    .application_data = "with `sessions: all`, the application's commits may stop waiting for a "
+                        "standby, so a failover can lose them",
     FAULT_TABLES,
     .example = {.target = "n1", .with = "type=walsender application=n2"},
     .needs = NEEDS_SESSION,

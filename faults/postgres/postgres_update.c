@@ -82,6 +82,9 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .session = "",
         .work_count = 1,
         .works = {{text_of(arena, params->kind, rows), (size_t) params->clients}},
+        .uses = {.per_second = {choice_is(params->kind, "read")
+                                    ? 0
+                                    : SESSION_RATE * (double) params->clients}},
         .sample_sql = arena_printf(
             arena,
             "SELECT count(*)," /* from 18, a session can wait for an I/O worker that reads for it */

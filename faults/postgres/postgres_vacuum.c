@@ -91,6 +91,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
                   lsn, shape.update * 10, lsn),
               .clients = 1,
               .then = "VACUUM filled"}},
+        .uses = {.per_second = {30}} /* three in a pass, which sleeps for 0.1 s */,
         .sample_sql = arena_printf(
             arena,
             "SELECT 1024 * substring(%s::text"

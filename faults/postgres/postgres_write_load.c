@@ -162,6 +162,8 @@ static const char *work_of(struct arena *arena, const struct fault_params *param
                         version >= 15 ? ", pg_stat_force_next_flush()" : ""); /* for pg_stat_wal */
 }
 
+enum { BATCH_RATE = 1000 }; /* of a session; a transaction is a batch of transfers */
+
 static struct stress plan_of(struct arena *arena, const struct fault_context *context,
                              const struct fault_params *params)
 {
@@ -184,6 +186,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         .session = "SET default_transaction_isolation = 'read committed'",
         .work_count = 1,
         .works = {{work_of(arena, params, context->database->version), (size_t) params->clients}},
+        .uses = {.per_second = {BATCH_RATE * (double) params->clients}},
         .sample_sql = arena_printf(arena,
                                    "SELECT (pg_current_wal_lsn() - '0/0')::bigint,"
                                    " pg_total_relation_size('%s') FROM trimmed(%" PRId64 ")",

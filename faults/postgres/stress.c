@@ -24,6 +24,7 @@ enum {
     FILL_MAX_S = 12 * 3600,
     SAMPLE_EVERY_MS = 250,
     SAMPLE_MS = 5000,
+    IDS_EVERY_MS = 1000,
     TIMEOUT_MS = 10000, /* of an attempt to get a session */
     RETRY_MS = 100,
     DESERTED_MS = 5000, /* in which a primary has let the superuser in, and none of the sessions */
@@ -82,7 +83,7 @@ static size_t count_clients(const struct stress *stress)
 static enum status check_catalogs(int64_t deadline_ns, struct error *err)
 {
     static const char sql[] = "SELECT pg_terminate_backend(0) FROM pg_stat_activity,"
-                              " pg_prepared_xacts, pg_class, pg_namespace LIMIT 0";
+                              " pg_prepared_xacts, pg_class, pg_namespace, pg_database LIMIT 0";
     OWNED_PG PGconn *connection = NULL;
     struct error why = {0};
 
@@ -119,7 +120,8 @@ enum status stress_supported(const struct fault_context *context, const struct f
     if (pg_url_inherited() != NULL)
         TRY(check_catalogs(context->deadline_ns, err));
     TRY(storm_can_hold(&storm, err));
-    return burden_supported(context, BURDEN_NODE, err);
+    TRY(burden_supported(context, BURDEN_NODE, err));
+    return id_space_supported(context, &stress.uses, err);
 }
 
 /* --- the schema ------------------------------------------------------------------------------ */
@@ -234,7 +236,8 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
 }
 
 static enum status make_schema(struct arena *arena, const struct fault_context *context,
-                               const struct stress *stress, struct error *err)
+                               const struct stress *stress, struct ids_left *ret_left,
+                               struct error *err)
 {
     const struct fault_database *database = context->database;
     struct server_watch watch = {.database = database, .name = database->workload.database};
@@ -247,6 +250,9 @@ static enum status make_schema(struct arena *arena, const struct fault_context *
             error_set(err, STATUS_UNREACHABLE, "could not log in to a primary as %s%s%s",
                       pg_url_inherited() != NULL ? database->workload.user : "the superuser",
                       look.refusal[0] != '\0' ? ": " : "", look.refusal));
+    TRY(before_change(
+        context, id_space_read(connection, &stress->uses, context->deadline_ns, ret_left, err)));
+    TRY(before_change(context, id_space_check(&stress->uses, ret_left, err)));
     /* by this name the undo finds it, too */
     TRY(stress_execute(connection,
                        arena_printf(arena, "SET application_name = 'ordeal %s'", context->uid),
@@ -264,6 +270,7 @@ struct job {
     const char *enter; /* what the superuser's session says first */
     bool standby;      /* the session samples a standby */
     int64_t due_ns;    /* inject() returns then at the latest, and the fault's time begins */
+    struct ids_left ids_at_start;
     _Atomic int64_t *numbers;
 };
 
@@ -352,6 +359,31 @@ static void note_figure(_Atomic int64_t *cells, int64_t now, bool first, int64_t
 #undef CELL
 }
 
+static int64_t sample_deadline(void)
+{
+    /* an abandoned session would keep its slot, beyond the connections that the fault may use */
+    return pg_url_inherited() != NULL ? INT64_MAX : deadline_in_ms(SAMPLE_MS);
+}
+
+/* The server does not tell who has used its IDs, so those of the application count too. */
+static bool sample_ids(const struct job *job, PGconn *connection, int64_t *due_ns)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct id_use *uses = &job->stress->uses;
+    struct ids_left left = {0};
+    struct error error = {0};
+
+    if (job->standby || !deadline_passed(*due_ns) || atomic_load(&job->numbers[STRESS_SPENT]) != 0)
+        return true;
+    if (!succeeded(job, id_space_read(connection, uses, sample_deadline(), &left, &error), &error))
+        return false;
+    const char *spent = id_space_spent(arena, uses, &job->ids_at_start, &left);
+    if (spent != NULL)
+        burden_put_text(&job->numbers[STRESS_SPENT], spent);
+    *due_ns = deadline_in_ms(IDS_EVERY_MS);
+    return true;
+}
+
 static bool sample_once(const struct job *job, PGconn *connection, bool first)
 {
     const struct stress *stress = job->stress;
@@ -360,10 +392,8 @@ static bool sample_once(const struct job *job, PGconn *connection, bool first)
     _Atomic int64_t *cells = &job->numbers[STRESS_FIGURES];
     OWNED_PG_RESULT PGresult *result = NULL;
     struct error error = {0};
-    /* an abandoned session would keep its slot, beyond the connections that the fault may use */
-    int64_t deadline_ns = pg_url_inherited() != NULL ? INT64_MAX : deadline_in_ms(SAMPLE_MS);
 
-    if (!succeeded(job, pg_query(connection, sql, deadline_ns, &result, &error), &error) ||
+    if (!succeeded(job, pg_query(connection, sql, sample_deadline(), &result, &error), &error) ||
         PQntuples(result) != 1)
         return false;
     int64_t elapsed_ms = atomic_load(&job->numbers[STRESS_ELAPSED_MS]);
@@ -426,7 +456,7 @@ static _Noreturn int watch(void *argument)
 {
     const struct job *job = argument;
     PGconn *connection = enter(job);
-    int64_t served_ns = clock_boot_ns();
+    int64_t served_ns = clock_boot_ns(), ids_due_ns = served_ns;
     bool first = true;
 
     signal(SIGPIPE, SIG_IGN);
@@ -441,7 +471,8 @@ static _Noreturn int watch(void *argument)
             connection = enter(job);
             first = true;
         }
-        if (connection != NULL && !sample_once(job, connection, first)) {
+        if (connection != NULL &&
+            !(sample_ids(job, connection, &ids_due_ns) && sample_once(job, connection, first))) {
             PQfinish(connection);
             connection = NULL;
         }
@@ -547,6 +578,8 @@ static int work(void *argument, struct burden_board *board)
         if (primary != followed && !job.plan->routed)
             storm_move(storm, (size_t) primary);
         followed = primary;
+        if (atomic_load(&job.numbers[STRESS_SPENT]) != 0)
+            storm_resize(storm, 0);
         storm_turn(storm, deadline_in_ms(PUBLISH_MS));
         publish_counts(&job, storm, begun_ns);
         publish_trend(job.numbers, &trend);
@@ -612,14 +645,18 @@ enum status stress_inject(const struct fault_context *context, const struct undo
                               schema, context->uid)};
     TRY(before_change(context, aim(arena, context, route, &target, &storm, err)));
     storm.retry_ms += stress.back_off_ms;
-    TRY(make_schema(arena, context, &stress, err));
+    TRY(make_schema(arena, context, &stress, &job.ids_at_start, err));
     TRY(burden_start(burden, stress.title, work, &job, context->deadline_ns, err));
     return wait_filled(context, burden, job.due_ns, err);
 }
 
 /* --- observe --------------------------------------------------------------------------------- */
 
-/* Class 42: no such table, no permission. One that runs out of memory or time has done its work. */
+/*
+ * Class 42, such as a missing table, counts if no statement has succeeded. 54000 always counts,
+ * since the server answers so before a wraparound. One that runs out of memory or time has done its
+ * work.
+ */
 static const char *refusal_of(struct arena *arena, const int64_t *numbers)
 {
     OWNED_JSON json_t *errors = storm_errors_json(&numbers[STRESS_FIRST_ERROR]);
@@ -628,7 +665,8 @@ static const char *refusal_of(struct arena *arena, const int64_t *numbers)
 
     json_object_foreach(errors, sqlstate, count)
     {
-        if (strncmp(sqlstate, "42", 2) == 0)
+        if ((strncmp(sqlstate, "42", 2) == 0 && numbers[STRESS_WORKED] == 0) ||
+            strcmp(sqlstate, "54000") == 0)
             return arena_strdup(arena, sqlstate);
     }
     return NULL;
@@ -641,6 +679,10 @@ static const char *shortfall(struct arena *arena, const int64_t *numbers)
         return numbers[STRESS_FILLED] == 0
                    ? "the workload's tables are still being filled; increase `for`"
                    : "could not prepare the workload";
+    if (numbers[STRESS_SPENT] != 0)
+        return arena_printf(
+            arena, "the workload stopped before it had used %s that were left; decrease `for`",
+            burden_text(arena, &numbers[STRESS_SPENT]));
     if (numbers[STRESS_LATE_MS] > numbers[STRESS_ELAPSED_MS])
         return arena_printf(arena,
                             "filling the workload's tables took %.0f s, which is most of the "
@@ -650,7 +692,7 @@ static const char *shortfall(struct arena *arena, const int64_t *numbers)
         return arena_printf(arena, "the server accepted only %lld of the workload's %lld sessions",
                             (long long) numbers[STRESS_MOST_OPEN],
                             (long long) numbers[STRESS_WANTED]);
-    const char *refusal = numbers[STRESS_WORKED] == 0 ? refusal_of(arena, numbers) : NULL;
+    const char *refusal = refusal_of(arena, numbers);
     if (refusal != NULL)
         return arena_printf(arena, "the server rejects the workload's statements with %s", refusal);
     if (numbers[STRESS_DESERTED_MS] >= DESERTED_MS)

@@ -15,6 +15,7 @@
 #ifndef ORDEAL_FAULTS_STRESS_H
 #define ORDEAL_FAULTS_STRESS_H
 
+#include "faults/connections/id_space.h"
 #include "faults/connections/storm_fault.h"
 #include "faults/connections/storm_process.h"
 #include "lib/pg/pg.h"
@@ -34,6 +35,7 @@ struct stress {
     const char *session; /* what each session says first, in the schema, too; "" for nothing */
     size_t work_count;
     struct storm_work works[STRESS_WORKS_MAX];
+    struct id_use uses;     /* by those works */
     const char *sample_sql; /* one row of integers, by the superuser; NULL: not known */
     size_t figure_count;
     int back_off_ms;         /* added to the pause after a failed login */
@@ -76,7 +78,8 @@ enum stress_number {
     STRESS_PRIMARY = STRESS_FIGURES + STRESS_FIGURES_MAX * STRESS_FIGURE_CELLS, /* a host's index */
     STRESS_EARLY, /* texts of the first work in its first STRESS_TREND_MS, a minute */
     STRESS_LATE,  /* and in the last ones; both are 0 until these do not overlap */
-    STRESS_NUMBERS
+    STRESS_SPENT, /* a text, of id_space_spent(); the sessions have ended for that reason */
+    STRESS_NUMBERS = STRESS_SPENT + BURDEN_TEXT_NUMBERS
 };
 
 /* "ordeal_UID"; also the name of a prepared transaction that setup may leave. */

@@ -468,6 +468,23 @@ static enum status undo(const struct fault_context *context, const struct undo_r
     return settings_undo(context, &record->changes, err);
 }
 
+/* Without archive_mode, the server recycles WAL that it has not archived. */
+static bool leaves_gap(const struct fault_params *params)
+{
+    OWNED_JSON json_t *list = NULL;
+
+    if (params->settings == NULL || setting_list_parse(params->settings, &list, NULL) != STATUS_OK)
+        return false;
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const struct values setting = {json_array_get(list, i)};
+        const char *value = values_text(setting, "value");
+
+        if (strcasecmp(values_text(setting, "name"), "archive_mode") == 0)
+            return strcasecmp(value, "on") != 0 && strcasecmp(value, "always") != 0;
+    }
+    return false;
+}
+
 const struct fault fault_postgres_settings = {
     .abi = FAULT_ABI,
     .name = "postgres.settings",
@@ -480,6 +497,7 @@ const struct fault fault_postgres_settings = {
              "fsync = off if the node fails",
     .cost = COST_APPLICATION_DATA,
     .paths = PATHS_SETTINGS,
+    .leaves_gap = leaves_gap,
     .application_data =
         "with settings such as fsync = off, a crash can lose commits or corrupt any table",
     .excludes = "postgres-settings",

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Tuning advice about a server's memory and its MultiXact member space. Nodes with the same text
+ * Tuning advice about a server's memory, and warnings of wraparounds. Nodes with the same text
  * share a fix, so a text has all that its fix depends on.
  */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "faults/connections/id_space.h"
 #include "orchestrator/audit/audit.h"
 
 #define BE_STRICT                                                                                  \
@@ -133,6 +134,30 @@ static void multixact_members(const struct audit *audit)
         used->members * 100 / space, used->age);
 }
 
+/* Autovacuum normally acts before a fifth is used. Standbys have the same IDs, and do not vacuum.
+ */
+static void wraparound(const struct audit *audit, bool of_multixacts)
+{
+    const struct preflight_ids_left *ids = audit->server->ids_left;
+
+    if (ids == NULL || audit->server->in_recovery)
+        return;
+    int64_t left = of_multixacts ? ids->multixact : ids->transaction;
+    if (left < INT64_C(1) << 30)
+        audit_found(audit, "over half of the %s IDs are used; %" PRId64 " are left",
+                    of_multixacts ? "MultiXact" : "transaction", left);
+}
+
+static void transaction_wraparound(const struct audit *audit)
+{
+    wraparound(audit, false);
+}
+
+static void multixact_wraparound(const struct audit *audit)
+{
+    wraparound(audit, true);
+}
+
 const struct audit_rule resource_rules[] = {
     {.id = "overcommit",
      .source = FACT_SERVER,
@@ -167,5 +192,20 @@ const struct audit_rule resource_rules[] = {
      .fix = "A vacuum is already due. Follow it in pg_stat_progress_vacuum, and end the old "
             "transactions in pg_stat_activity and pg_prepared_xacts that hold it back.",
      .check = multixact_members},
+    {.id = "transaction-wraparound",
+     .source = FACT_SERVER,
+     .risk = RISK_OUTAGE,
+     .access = WITH_EITHER,
+     .why = "Just before a wraparound, PostgreSQL refuses all writes until a vacuum has freed IDs.",
+     .fix = HINT_FREE_IDS,
+     .check = transaction_wraparound},
+    {.id = "multixact-wraparound",
+     .source = FACT_SERVER,
+     .risk = RISK_OUTAGE,
+     .access = WITH_EITHER,
+     .why = "Just before a wraparound, statements that share a row lock fail until a vacuum has "
+            "freed IDs.",
+     .fix = HINT_FREE_IDS,
+     .check = multixact_wraparound},
     {0},
 };

@@ -68,10 +68,14 @@ void risk_gate_text(const struct facts *facts, const struct scenario *scenario, 
         buffer_printf(text, "cannot     %s: the run is refused\n", why.message);
 }
 
-static enum status check_copies(struct facts *facts, struct step step,
-                                const struct target_nodes *targets, struct buffer *text,
-                                struct error *err)
+static enum status check_data(struct facts *facts, struct step step,
+                              const struct target_nodes *targets, struct buffer *text,
+                              struct error *err)
 {
+    const char *refusal = risk_step_refusal(facts->arena, &step, facts->topology);
+
+    if (refusal != NULL)
+        return error_set(err, STATUS_REFUSED, "%s", refusal);
     if (risk_takes_last_copy(&step, targets, &facts->state, NULL) &&
         risk_needs_option(COST_EVERY_COPY, facts->topology))
         return error_set(err, STATUS_REFUSED,
@@ -95,7 +99,7 @@ enum status risk_gate_single(struct facts *facts, struct step step,
         names[i] = targets->nodes[i]->name;
     step.target = (struct target){.nodes = names};
     TRY(ask_consent(facts, step, err));
-    if (risk_all_data || check_copies(facts, step, targets, text, err) == STATUS_OK)
+    if (risk_all_data || check_data(facts, step, targets, text, err) == STATUS_OK)
         return STATUS_OK;
     error_hint(err, RISK_OPTION_HINT);
     return STATUS_REFUSED;

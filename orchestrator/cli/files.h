@@ -35,7 +35,7 @@
 #define OPTION_RISK_ALL_DATA                                                                       \
     {                                                                                              \
         .name = "risk-all-data", .group = FOR_CONSENT,                                             \
-        .help = "allow what can destroy every copy of the data; a lab does not need it"            \
+        .help = "allow what can destroy all data or leave a WAL gap; a lab does not need it"       \
     }
 #define OPTION_VERBOSE                                                                             \
     {                                                                                              \

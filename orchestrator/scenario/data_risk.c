@@ -188,13 +188,27 @@ bool risk_needs_option(enum fault_cost cost, const struct topology *topology)
     return cost == COST_EVERY_COPY && !lab_owns(topology);
 }
 
+const char *risk_step_refusal(struct arena *arena, const struct step *step,
+                              const struct topology *topology)
+{
+    bool gap = step->kind == STEP_FAULT && step->lack == NULL &&
+               fault_leaves_gap(step->fault, step->params);
+
+    if ((step->cost != COST_EVERY_COPY && !gap) || lab_owns(topology))
+        return NULL;
+    return arena_printf(arena, "%s %s, and needs --risk-all-data", step->name,
+                        gap ? "can leave a lasting gap in the archive" : "puts all data at risk");
+}
+
 const char *risk_refusal(struct arena *arena, const struct scenario *scenario,
                          const struct topology *topology, bool risk_all_data)
 {
-    for (size_t i = 0; !risk_all_data && i < scenario->step_count; i++)
-        if (risk_needs_option(scenario->steps[i].cost, topology))
-            return arena_printf(arena, "step %s puts all data at risk, and needs --risk-all-data",
-                                scenario->steps[i].name);
+    for (size_t i = 0; !risk_all_data && i < scenario->step_count; i++) {
+        const char *refusal = risk_step_refusal(arena, &scenario->steps[i], topology);
+
+        if (refusal != NULL)
+            return arena_printf(arena, "step %s", refusal);
+    }
     return NULL;
 }
 
@@ -353,7 +367,8 @@ const char *risk_condition(struct arena *arena, const struct step *step,
 {
     const char *condition = cluster_condition(arena, step, topology, driver);
 
-    return risk_needs_option(step->cost, topology)
-               ? arena_printf(arena, "--risk-all-data, and %s", condition)
-               : condition;
+    if (risk_step_refusal(arena, step, topology) == NULL)
+        return condition;
+    return condition != NULL ? arena_printf(arena, "--risk-all-data, and %s", condition)
+                             : "--risk-all-data";
 }

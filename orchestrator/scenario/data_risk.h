@@ -25,6 +25,9 @@ enum fault_cost risk_cost_on(const struct step *step, const struct topology_node
 void risk_resolve(struct arena *arena, const struct topology *topology, struct scenario *scenario);
 /* The rule for every command: all data is risked only with --risk-all-data, or on a lab. */
 bool risk_needs_option(enum fault_cost cost, const struct topology *topology);
+/* Why the step needs that option, which a lasting gap in the archive does too; or NULL. */
+const char *risk_step_refusal(struct arena *arena, const struct step *step,
+                              const struct topology *topology);
 /* Why that rule forbids a resolved scenario, or NULL. */
 const char *risk_refusal(struct arena *arena, const struct scenario *scenario,
                          const struct topology *topology, bool risk_all_data);

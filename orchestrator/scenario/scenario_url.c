@@ -164,5 +164,5 @@ double scenario_writes_per_second(const struct scenario *scenario, const struct 
 
     return rate == 0 ? 0
                      : rate + 1000 / values_real(probes, "interval_ms").value + NEW_PER_SECOND +
-                           (url->members.count > 0 ? direct : 0);
+                           (url == NULL || url->members.count > 0 ? direct : 0);
 }

@@ -9,10 +9,12 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "faults/connections/id_space.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/outage/first_attempts.h"
+#include "orchestrator/audit/facts.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/workload/workload_state.h"
@@ -723,8 +725,26 @@ static void collect_ledgers(struct engine *engine)
         collect_files(engine, self->nodes[i].node->name, ".ledger", "ledger", EVENT_ledger_missing);
 }
 
+/* How fast a user load or an unlimited workload writes is not known in advance. */
+static void check_ids(struct engine *engine, struct facts *facts)
+{
+    const struct postgres_preflight_reply *server = facts_preflight(facts, facts->state.primary);
+    double rate = scenario_writes_per_second(engine->scenario, engine->topology->url);
+    double unknown = engine->scenario->loads != NULL ? SESSION_RATE : 0;
+    const struct id_use use = {.per_second = {(rate > 0 ? rate : SESSION_RATE) + unknown, unknown}};
+    struct error error = {0};
+
+    if (server == NULL || server->ids_left == NULL)
+        return;
+    const struct ids_left left = {
+        {KNOWN(server->ids_left->transaction), KNOWN(server->ids_left->multixact)}};
+    if (id_space_check(&use, &left, &error) != STATUS_OK)
+        preflight_refuse(engine, "wraparound", NULL, error.hint, "%s", error.message);
+}
+
 const struct run_part part_workload = {
     .size = sizeof(struct workload_run),
+    .check = check_ids,
     .begin = load_begin,
     .resume = load_resume,
     .notified = load_notified,

@@ -314,6 +314,25 @@ START_TEST(commits_are_cancelled)
 }
 END_TEST
 
+START_TEST(the_commits_of_the_application_keep_waiting_if_asked)
+{
+    static const char commit[] = "SELECT pg_logical_emit_message(true, 'x', 'y')";
+    OWNED_PG PGconn *application = throwaway_connect(&server);
+
+    say("ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
+    say("SELECT pg_reload_conf()");
+    fault = fault_find("postgres.cancel-commit");
+    OWNED_JSON json_t *record = begin("{'sessions': 'ordeal'}");
+    ck_assert_int_eq(PQsendQuery(application, commit), 1);
+    expect_settled(record, EFFECT_PARTIAL);
+    say("SET application_name = 'ordeal-load'");
+    say(commit);
+    expect_settled(record, EFFECT_ACTIVE);
+    ck_assert_int_eq(ask("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"), 1);
+    expect_nothing_left(record);
+}
+END_TEST
+
 int main(void)
 {
     const TTest *const tests[] = {subtransactions_that_overflow,
@@ -335,7 +354,8 @@ int main(void)
                                   pages_are_read_for_each_change,
                                   checkpoints_come_often,
                                   a_transaction_stays_open,
-                                  commits_are_cancelled};
+                                  commits_are_cancelled,
+                                  the_commits_of_the_application_keep_waiting_if_asked};
 
     return run_suite_unless(throwaway_isolate(), "postgres stresses", 60, setup, teardown, tests,
                             sizeof tests / sizeof tests[0]);

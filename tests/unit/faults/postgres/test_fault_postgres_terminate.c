@@ -258,6 +258,17 @@ START_TEST(our_own_sessions_are_spared_unless_asked)
 }
 END_TEST
 
+START_TEST(the_application_is_spared_if_asked)
+{
+    run(sessions[0], "SET application_name = 'ordeal-shop'");
+    run(sessions[1], "SET application_name = 'ordeal-load'");
+    run(sessions[2], "SET application_name = 'ordeal r1a2-3'");
+    terminate("{'sessions': 'ordeal'}");
+    expect_gone(".xx.");
+    expect_nobody("{'sessions': 'ordeal', 'workload': true}");
+}
+END_TEST
+
 /* Between the look and the signal a session may end, and its pid be given to another one. */
 START_TEST(whoever_came_later_is_left_alone)
 {
@@ -291,6 +302,7 @@ int main(void)
     tcase_add_test(real, a_statement_is_cancelled);
     tcase_add_test(real, whoever_came_later_is_left_alone);
     tcase_add_test(real, our_own_sessions_are_spared_unless_asked);
+    tcase_add_test(real, the_application_is_spared_if_asked);
     tcase_add_test(real, a_commit_that_waits_for_a_standby); /* the last: others would wait, too */
     if (why == NULL)
         suite_add_tcase(suite, real);

@@ -31,6 +31,7 @@ ordeal_gives 0 'needs --risk-all-data, and a trial' plan all.yaml -t topology.ya
 sed "s/^kind: .*/kind: lab/; s|^control: {|& network-namespace: /proc/$$/ns/net,|" topology.yaml >claimed.yaml
 needs_option run all.yaml -t claimed.yaml
 ordeal_gives 4 'Give --risk-all-data' inject node.power-loss --target role=database,mode=all --for 1s -t claimed.yaml
+ordeal_gives 4 'lasting gap in the archive' inject archive.command --target db1 --with kind=lie --for 2s -t claimed.yaml
 
 ordeal_gives 0 "$refusal" run profile.yaml -t topology.yaml -o profile
 output_has '1 of 2 were skipped'

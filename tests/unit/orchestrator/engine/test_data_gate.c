@@ -390,6 +390,16 @@ static void assert_gated(const char *text, const struct scenario *scenario, enum
         ASSERT_EVENTS(1, "step.skipped", NULL);
 }
 
+static void assert_cancels_only_own_sessions(const struct scenario *scenario)
+{
+    for (const struct step *step = scenario->steps; step < scenario->steps + scenario->step_count;
+         step++)
+        if (step->kind == STEP_FAULT && (step->fault == fault_find("postgres.terminate") ||
+                                         step->fault == fault_find("postgres.cancel-commit")))
+            ck_assert_msg(fault_cost(step->fault, step->params) == COST_NOTHING, "%s",
+                          scenario->name);
+}
+
 START_TEST(no_shipped_scenario_costs_data_without_passing_the_gate)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -409,6 +419,7 @@ START_TEST(no_shipped_scenario_costs_data_without_passing_the_gate)
             assert_documented(arena, page, file.profile);
             continue;
         }
+        assert_cancels_only_own_sessions(file.scenario);
         enum fault_cost cost = worst_cost(arena, file.scenario);
         if (cost != COST_NOTHING)
             assert_gated(read_text(arena, *path), file.scenario, cost);

@@ -76,6 +76,44 @@ START_TEST(a_run_is_refused_exactly_if_its_plan_says_all_data)
 }
 END_TEST
 
+START_TEST(a_lasting_gap_in_the_archive_needs_the_option)
+{
+    static const struct {
+        bool gap;
+        const char *fault, *with;
+    } cases[] = {
+        {true, "archive.command", "kind: lie"},
+        {true, "archive.command", "kind: empty"},
+        {true, "archive.command", "kind: cut"},
+        {false, "archive.command", "kind: fail"},
+        {true, "archive.store", "kind: damage"},
+        {false, "archive.store", "kind: cut"},
+        {false, "archive.object", "object: segment, kind: missing"},
+        {true, "postgres.settings", "settings: 'work_mem=1MB; Archive_Mode=0', restart: yes"},
+        {false, "postgres.settings", "settings: 'work_mem=1MB; Archive_Mode=always', restart: yes"},
+    };
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        char scenario[256];
+
+        snprintf(scenario, sizeof scenario,
+                 "method: [{ name: it, fault: %s, target: primary, for: 9s, with: { %s } }]\n",
+                 cases[i].fault, cases[i].with);
+        prepare(WITH_ARCHIVE, scenario);
+        ck_assert_msg(plan_says("--risk-all-data") == cases[i].gap, "case %zu", i);
+        if (cases[i].gap) {
+            ASSERT_RUN(EXIT_REFUSED, "step it can leave a lasting gap in the archive");
+            ck_assert(sim_run.result.too_risky);
+            ASSERT_EVENTS(1, "run.end", "{'changed':false}");
+            prepare(WITH_ARCHIVE, scenario);
+            sim_run.options.risk_all_data = true;
+        }
+        sim_execute();
+        ASSERT_EVENTS(1, "fault.inject", "{'step':'it'}");
+    }
+}
+END_TEST
+
 START_TEST(a_step_that_the_preflight_adds_counts_too)
 {
     prepare("", "method:\n  - { pause: 1s }\n"
@@ -111,5 +149,5 @@ START_TEST(an_exploration_goes_on_without_such_a_schedule_but_not_for_ever)
 END_TEST
 
 TEST_MAIN("risk option", 60, NULL, sim_remove, a_run_is_refused_exactly_if_its_plan_says_all_data,
-          a_step_that_the_preflight_adds_counts_too,
+          a_lasting_gap_in_the_archive_needs_the_option, a_step_that_the_preflight_adds_counts_too,
           an_exploration_goes_on_without_such_a_schedule_but_not_for_ever)
