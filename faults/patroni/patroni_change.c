@@ -61,6 +61,21 @@ static int64_t time_to_apply(const json_t *config, const json_t *changes)
     return 0;
 }
 
+enum status patroni_change_check(const json_t *config, const json_t *changes, struct error *err)
+{
+    int64_t loop_wait = time_to_apply(config, changes);
+
+    if (loop_wait > PATRONI_LOOP_WAIT_MAX) {
+        error_set(err, STATUS_UNSUPPORTED,
+                  "with a loop_wait of %" PRId64
+                  " s an undo would take too long; at most %d s are supported",
+                  loop_wait, PATRONI_LOOP_WAIT_MAX);
+        error_hint(err, "Lower loop_wait with `patronictl edit-config` first.");
+        return STATUS_UNSUPPORTED;
+    }
+    return STATUS_OK;
+}
+
 enum status patroni_change_prepare(const struct fault_context *context, json_t *changes,
                                    struct patroni_change *record, struct error *err)
 {
@@ -72,19 +87,11 @@ enum status patroni_change_prepare(const struct fault_context *context, json_t *
     TRY(check_access(&target, deadline_ns, err)); /* an undo needs it, too */
     TRY(patroni_get_config(&target, deadline_ns, &config, &cluster, err));
     TRY(patroni_edit_plan(config, changes, err));
-    int64_t loop_wait = time_to_apply(config, changes);
-    if (loop_wait > PATRONI_LOOP_WAIT_MAX) {
-        error_set(err, STATUS_UNSUPPORTED,
-                  "with a loop_wait of %" PRId64
-                  " s an undo would take too long; at most %d s are supported",
-                  loop_wait, PATRONI_LOOP_WAIT_MAX);
-        error_hint(err, "Lower loop_wait with `patronictl edit-config` first.");
-        return STATUS_UNSUPPORTED;
-    }
+    TRY(patroni_change_check(config, changes, err));
     *record = (struct patroni_change){.claim = patroni_claim_key(context->arena, context->uid),
                                       .changes = {json_own(context->arena, json_incref(changes))},
                                       .members = patroni_members_record(context, cluster),
-                                      .loop_wait = loop_wait};
+                                      .loop_wait = time_to_apply(config, changes)};
     return STATUS_OK;
 }
 

@@ -27,6 +27,9 @@ STRUCT(patroni_change, REQUIRED(TEXT, claim, .prefix = "ordeal_", UNDO_NEEDS),
  */
 MUST_CHECK enum status patroni_change_supported(const struct fault_context *context,
                                                 struct error *err);
+/* Pure: STATUS_UNSUPPORTED if, with this configuration, an undo would take too long. */
+MUST_CHECK enum status patroni_change_check(const json_t *config, const json_t *changes,
+                                            struct error *err);
 /* `changes` is [{"key", "value"} or {"slot"}], and gets what an undo needs. */
 MUST_CHECK enum status patroni_change_prepare(const struct fault_context *context, json_t *changes,
                                               struct patroni_change *record, struct error *err);

@@ -104,21 +104,32 @@ static enum status find_overridden(const struct undo_record *record, int64_t dea
 
 /* --- supported, prepare ---------------------------------------------------------------------- */
 
-static enum status examine(const struct fault_context *context, json_t *changes,
-                           struct patroni_change *ret_change, struct error *err)
+static enum status examine(const struct fault_context *context, const json_t *changes,
+                           int64_t deadline_ns, struct error *err)
 {
     OWNED_JSON json_t *config = NULL, *member = NULL;
     struct patroni_target target;
 
     TRY(patroni_local(context, &target, err));
-    TRY(patroni_get_config(&target, context->deadline_ns, &config, NULL, err));
+    TRY(patroni_get_config(&target, deadline_ns, &config, NULL, err));
     TRY(patroni_keys_check(config, changes, err));
-    TRY(patroni_get_object(&target, "/patroni", context->deadline_ns, &member, err));
+    TRY(patroni_get_object(&target, "/patroni", deadline_ns, &member, err));
     const char *version =
         json_text(json_object_get(member, "patroni"), "version", "of unknown version");
     TRY(patroni_keys_check_version(changes, target.member->name, version, err));
-    TRY(check_parameters(context, changes, err));
-    return patroni_change_prepare(context, changes, ret_change, err);
+    return check_parameters(context, changes, err);
+}
+
+/* What does not answer now is no reason not to try later. */
+static enum status supported(const struct fault_context *context, const struct fault_params *params,
+                             struct error *err)
+{
+    OWNED_JSON json_t *changes = NULL;
+
+    TRY(patroni_change_supported(context, err));
+    TRY(patroni_keys_parse(params->settings, &changes, err));
+    enum status status = examine(context, changes, deadline_in_ms(READ_MS), err);
+    return status == STATUS_UNSUPPORTED || status == STATUS_INVALID ? status : STATUS_OK;
 }
 
 static enum status prepare(const struct fault_context *context, const struct fault_params *params,
@@ -127,23 +138,11 @@ static enum status prepare(const struct fault_context *context, const struct fau
     OWNED_JSON json_t *changes = NULL;
 
     TRY(patroni_keys_parse(params->settings, &changes, err));
-    TRY(examine(context, changes, &record->change, err));
+    TRY(examine(context, changes, context->deadline_ns, err));
     struct local_server *server = arena_alloc(context->arena, sizeof *server);
     *server = local_server_of(context);
     record->server = server->damaged ? NULL : server;
-    return STATUS_OK;
-}
-
-/* Refuses all that prepare() would. What does not answer now is no reason not to try later. */
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
-                             struct error *err)
-{
-    struct fault_context briefly = *context;
-
-    TRY(patroni_change_supported(context, err));
-    briefly.deadline_ns = deadline_in_ms(READ_MS);
-    enum status status = prepare(&briefly, params, &(struct undo_record){0}, err);
-    return status == STATUS_UNSUPPORTED || status == STATUS_INVALID ? status : STATUS_OK;
+    return patroni_change_prepare(context, changes, &record->change, err);
 }
 
 static enum status inject(const struct fault_context *context, const struct undo_record *record,

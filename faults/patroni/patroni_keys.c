@@ -307,7 +307,7 @@ enum status patroni_keys_check(const json_t *config, const json_t *changes, stru
                  strcmp(key, "retry_timeout") == 0)
             TRY(check_timing(after, err));
     }
-    return STATUS_OK;
+    return patroni_change_check(config, changes, err);
 }
 
 bool patroni_is_at_least(const char *version, long major, long minor)

@@ -15,7 +15,8 @@ MUST_CHECK enum status patroni_keys_parse(const char *text, json_t **ret_changes
                                           struct error *err);
 /* Does this list of settings name one of Patroni's, as opposed to PostgreSQL's alone? */
 bool patroni_keys_named(const char *text);
-/* STATUS_UNSUPPORTED when Patroni would override one of the changes in this configuration. */
+/* STATUS_UNSUPPORTED if, with this configuration, Patroni would override a change or be too slow.
+ */
 MUST_CHECK enum status patroni_keys_check(const json_t *config, const json_t *changes,
                                           struct error *err);
 bool patroni_is_at_least(const char *version, long major, long minor);

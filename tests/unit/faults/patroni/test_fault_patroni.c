@@ -529,22 +529,6 @@ START_TEST(a_first_demotion_leaves_no_residue)
 }
 END_TEST
 
-/* The last case, since it leaves the members slow. */
-START_TEST(a_long_loop_wait_of_the_cluster_is_refused_before_the_run)
-{
-    OWNED_ANSWER struct patroni_answer answer = {0};
-    struct patroni_target target;
-
-    ck_assert_int_eq(patroni_local(on(N1), &target, NULL), STATUS_OK);
-    ck_assert_int_eq(patroni_request(&target, "PATCH", "/config",
-                                     kept(parsed("{'loop_wait': 60, 'ttl': 180}")),
-                                     deadline_in_ms(CALL_MS), &answer, NULL),
-                     STATUS_OK);
-    drive_expect_unsupported(fault_find("patroni.config"), on(N1),
-                             "{'settings': 'failsafe_mode=true'}", "loop_wait of 60");
-}
-END_TEST
-
 static void start_cluster(void)
 {
     static bool started;
@@ -589,8 +573,7 @@ int main(void)
                                   patroni_leaves_the_slot_of_a_fault_alone,
                                   what_is_left_is_named_and_removed_by_its_remedy,
                                   an_undo_fails_until_the_dcs_answers,
-                                  a_first_demotion_leaves_no_residue,
-                                  a_long_loop_wait_of_the_cluster_is_refused_before_the_run};
+                                  a_first_demotion_leaves_no_residue};
     const char *why = access(BIN "/patroni", X_OK) == 0 ? throwaway_isolate()
                                                         : "Patroni is not installed (make patroni)";
     Suite *suite = suite_create("faults under Patroni");

@@ -175,6 +175,17 @@ START_TEST(bad_keys_and_values_are_refused_with_the_reason)
 }
 END_TEST
 
+START_TEST(a_long_loop_wait_of_the_cluster_is_refused_before_the_run)
+{
+    const json_t *changes = changes_of("failsafe_mode=true");
+
+    ck_assert_int_eq(patroni_keys_check(parsed("{'ttl': 180, 'loop_wait': 31}"), changes, NULL),
+                     STATUS_UNSUPPORTED);
+    ck_assert_int_eq(patroni_keys_check(parsed("{'ttl': 180, 'loop_wait': 30}"), changes, NULL),
+                     STATUS_OK);
+}
+END_TEST
+
 START_TEST(quorum_needs_patroni_4)
 {
     const json_t *quorum = changes_of("ttl=40, synchronous_mode=Quorum");
@@ -205,4 +216,4 @@ TEST_MAIN("edits of Patroni's configuration", 10, setup, teardown,
           an_undo_restores_values_and_removes_what_was_absent, what_others_have_set_is_left_alone,
           two_nodes_do_not_restore_each_others_value, an_overwritten_list_of_slots_is_repaired,
           commas_inside_a_value_separate_nothing, bad_keys_and_values_are_refused_with_the_reason,
-          quorum_needs_patroni_4)
+          a_long_loop_wait_of_the_cluster_is_refused_before_the_run, quorum_needs_patroni_4)
