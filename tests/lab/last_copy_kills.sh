@@ -9,14 +9,10 @@
 # The WAL and the tablespace of the table orders are on a second volume. The archiver is pgBackRest.
 #
 # usage: [STEPS='POINT...'] tests/lab/last_copy_kills.sh BUILD [CASE...]
-programs=$(mktemp -d /var/tmp/ordeal-kills.XXXXXX) # its own, for the sockets of the kill points
-cp "$1"/variants/kill/ordeal* "$programs"
-chmod 755 "$programs"
-. tests/support/lab.sh "$programs" "t-kills-$$"
+. tests/support/kill_points.sh "$1" "t-kills-$$"
 . tests/support/archive.sh
 . tests/support/kept_copy.sh
 . tests/support/other_files.sh
-trap 'status=$?; last_words $status; "$ordeal" lab down --name "$lab" >/dev/null 2>&1; rm -rf "$work" "$programs"; exit $status' EXIT
 erase_steps='before-inject inside-inject after-inject before-removing-data before-installing-data inside-undo while-deleting
     while-returning'
 points='before-mark|copy-.*|before-(removing|installing)-data|(before|inside|after)-inject|inside-undo|while-.*'
@@ -37,52 +33,11 @@ require_intact_copy() { # WHEN
     fail "no intact copy $1"
 }
 
-kill_agent() { # PID of a job or of a fault's process
-    local agent
-    agent=$(ps -o ppid= -p "$1")
-    kill -KILL "$1" $((agent))
-}
-
-kill_at() { # VICTIM NODE PID
-    case $1 in
-    agent) kill_agent "$3" ;;
-    node) "$ordeal" lab power cut "$2" --name "$lab" && "$ordeal" lab power on "$2" --name "$lab" ;;
-    orchestrator) kill -KILL "$runner" ;;
-    esac
-}
-
-# Runs the command, and kills the victim when it first reaches the step. A step POINT:2 is the second arrival at that point.
-killed_at() { # VICTIM STEP COMMAND...
-    local node point pid runner nth
-    local -A arrivals=()
-    hit=
-    coproc holder { exec tests/support/hold_points.py "$programs" "$points" $members; }
-    local from=${holder[0]} to=${holder[1]} helper=$!
-    read -r _ <&"$from"
-    "${@:3}" >"$work/killed.out" 2>&1 &
-    runner=$!
-    while kill -0 "$runner" 2>/dev/null; do
-        read -r -t 0.2 node point pid <&"$from" || continue
-        nth=$((++arrivals[$point]))
-        [[ $point == while-* && $nth -gt 1 ]] || require_intact_copy "at $point on $node"
-        if [[ -z $hit && ($2 == "$point" || $2 == "$point:$nth") ]]; then
-            hit="$2 on $node"
-            kill_at "$1" "$node" "$pid"
-        fi
-        echo >&"$to"
-    done 2>/dev/null # the shell reports the kill
-    exec {to}>&-
-    wait "$helper"
-    code=0
-    wait "$runner" 2>/dev/null || code=$?
-    [ -n "$hit" ] || { cat "$work/killed.out"; fail "exit code $code without the step $2"; }
-    require_intact_copy "after $hit"
-}
-
-is_idle() { "$ordeal" recover --if-idle -t "$topology" >"$work/out" 2>&1 || [ $? != 4 ]; }
+at_point() { [[ $2 == while-* && $3 -gt 1 ]] || require_intact_copy "at $2 on $1"; }
 
 # `recover RUN`, and then whatever it advises.
 recover_as_told() { # RUN
+    require_intact_copy "after $hit"
     until_ok 90 is_idle
     "$ordeal" recover "$1" -t "$topology" >"$work/out" 2>"$work/err" || true
     how=recover

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 """Reads the table "Outcomes on the labs" of scenarios/README.md. Run it at the top of the tree.
 
-usage: outcomes.py lab NAME | outcome NAME   that cell of the entry
+usage: outcomes.py lab NAME | outcome NAME   that cell of the entry; the lab may be that of a profile with NAME
        outcomes.py scenarios NAME            the scenarios for which the entry stands
        outcomes.py parts                     a part of the soak for each entry that no other test runs
 """
@@ -95,6 +95,9 @@ def answer(arguments: list[str]) -> list[str]:
     for entry in entries():
         if entry.name == name:
             return scenarios(name) if question == "scenarios" else [getattr(entry, question)]
+    for entry in entries():
+        if question == "lab" and name in members(entry.name):
+            return [entry.lab]
     sys.exit(f'{MANUAL} does not list {name} under "{HEADING}"')
 
 
