@@ -15,6 +15,7 @@
 #include "lib/base/buffer.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/protocol/kept_copy.h"
 
 enum { FILE_MAX = 4 * 1024 * 1024 };
 
@@ -55,6 +56,15 @@ bool postgres_half_restored(const struct session *session)
     OWNED_ARENA struct arena *arena = arena_new();
 
     return access(postgres_files_marker(arena, session), F_OK) == 0;
+}
+
+bool postgres_is_blocked(const struct session *session)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const char *data = session->database.data;
+
+    return directory_is_blocked(data) ||
+           directory_is_blocked(arena_printf(arena, "%s/pg_wal", data));
 }
 
 static enum status read_file(const char *path, struct buffer *text, struct error *err)

@@ -21,6 +21,8 @@ MUST_CHECK enum status postgres_files_make_standby(struct arena *arena,
 /* This file exists while the data directory holds only a part of a restore or a rebuild. */
 const char *postgres_files_marker(struct arena *arena, const struct session *session);
 bool postgres_half_restored(const struct session *session);
+/* Its erase must first save the WAL, and may have to make room for the rebuild. */
+bool postgres_is_blocked(const struct session *session);
 /* The folders in which the data folder lies: a volume that was erased has none of them. */
 MUST_CHECK enum status postgres_files_parents(struct arena *arena, const struct session *session,
                                               struct error *err);

@@ -7,6 +7,7 @@
 #include "agents/postgres/postgres_methods.h"
 
 #include <fcntl.h>
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,11 +24,13 @@
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
+#include "lib/base/path.h"
 #include "lib/data/json.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/container.h"
 #include "lib/pg/conninfo.h"
 #include "lib/pg/pg_progress.h"
+#include "lib/protocol/kept_copy.h"
 
 enum { ASK_MS = 2000, FIRST_TRY_PERCENT = 60, SLOW_MS = 300 };
 
@@ -152,6 +155,25 @@ static struct opt_int restoring_ms(const struct pg_processes *processes)
     return (struct opt_int) KNOWN(process_age_ms(command));
 }
 
+/* Of the old data directory, while an erase saves its WAL. */
+static const char *archive_status(struct arena *arena, const struct session *session)
+{
+    const char *data = path_resolved(arena, session->database.data);
+    const char *found = postgres_path(arena, session, "pg_wal/archive_status");
+    glob_t paths;
+
+    for (const char *top = data; directory_is_blocked(data) && strlen(top) > 1;) {
+        top = arena_strndup(arena, top, (size_t) (strrchr(top, '/') - top));
+        if (glob(arena_printf(arena, "%s/" SET_ASIDE_PREFIX "*/files%s/pg_wal/archive_status", top,
+                              data + strlen(top)),
+                 0, NULL, &paths) != 0)
+            continue;
+        found = arena_strdup(arena, paths.gl_pathv[0]);
+        globfree(&paths);
+    }
+    return found;
+}
+
 static void describe_repair(struct arena *arena, const struct session *session,
                             struct postgres_state_reply *state)
 {
@@ -161,8 +183,7 @@ static void describe_repair(struct arena *arena, const struct session *session,
 
     *repair = (struct server_repair){what, (int64_t) work.bytes, (int64_t) work.sync_cpu_ns};
     state->repair = what != NULL ? repair : NULL;
-    state->unarchived = (struct opt_int) KNOWN(
-        pg_unarchived_count(postgres_path(arena, session, "pg_wal/archive_status")));
+    state->unarchived = (struct opt_int) KNOWN(pg_unarchived_count(archive_status(arena, session)));
 }
 
 static enum status describe_processes(struct arena *arena, const struct session *session,
@@ -332,6 +353,7 @@ static void describe_data(struct arena *arena, const struct session *session,
                           struct postgres_state_reply *state)
 {
     state->data_exists = file_exists(session, "PG_VERSION") && !postgres_half_restored(session);
+    state->blocked = postgres_is_blocked(session);
     const struct opt_int kept = postgres_kept_timeline(session);
     state->kept_timeline = (struct opt_int) KNOWN(kept.value);
     state->unconfirmed = kept.known && kept.value == 0;

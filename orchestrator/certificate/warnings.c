@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/certificate/warnings.h"
 
-#include <string.h>
-
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/analysis/samples/drive_health.h"
@@ -18,12 +16,6 @@ static void place(json_t *left, const char *text, json_t *list)
 static bool is_urgent(const struct audit_rule *rule)
 {
     return rule->severity >= AUDIT_ERROR || rule->risk == RISK_PROMISE;
-}
-
-static bool risks_data(const char *warning)
-{
-    return is_drive_warning(warning) ||
-           strncmp(warning, UNARCHIVED_WAL_WARNING, strlen(UNARCHIVED_WAL_WARNING)) == 0;
 }
 
 json_t *warnings_json(struct arena *arena, const struct entries *entries, struct texts saved)
@@ -49,7 +41,8 @@ json_t *warnings_json(struct arena *arena, const struct entries *entries, struct
                 warnings, json_sprintf("%s: %s", entry->name, values_text(flapping, "text")));
     }
     EACH_KEY (text, (struct values){all})
-        place(left, risks_data(text) ? text : NULL, warnings);
+        place(left, is_drive_warning(text) || is_unarchived_wal_warning(text) ? text : NULL,
+              warnings);
     json_int_t urgent = (json_int_t) json_array_size(warnings);
     EACH (finding, *findings)
         place(left, audit_joint_text(arena, findings, finding),

@@ -10,6 +10,7 @@
 #include "orchestrator/analysis/outage/first_attempts.h"
 #include "orchestrator/analysis/samples/drive_health.h"
 #include "orchestrator/analysis/samples/samples.h"
+#include "orchestrator/result/archive_warnings.h"
 #include "orchestrator/result/result_parts.h"
 
 /* Such a manager demotes a primary that has lost the leader lock, so that no fencing is needed. */
@@ -137,11 +138,19 @@ static struct texts add_drives(struct result *result)
     return unknown;
 }
 
+static void add_journaled(struct result *result, bool of_wal)
+{
+    RECORD_EACH (result->analysis->record, warning, warning)
+        if (is_unarchived_wal_warning(warning->text) == of_wal)
+            texts_add(result->arena, &result->warnings, "%s", warning->text);
+}
+
 /* The most important come first, since the summary shows only a few. */
 void result_find_warnings(struct result *result)
 {
     const struct texts unknown_drives = add_drives(result);
 
+    add_journaled(result, true);
     if (result->figures.attempts != NULL)
         add_first_attempts(result, result->figures.attempts);
     RECORD_EACH (result->analysis->record, member_rebuilt, why)
@@ -150,8 +159,7 @@ void result_find_warnings(struct result *result)
     RECORD_EACH (result->analysis->record, alerts_silence, silence)
         if (!silence->over)
             texts_add(result->arena, &result->warnings, "alerts may be missing: %s", silence->text);
-    RECORD_EACH (result->analysis->record, warning, warning)
-        texts_add(result->arena, &result->warnings, "%s", warning->text);
+    add_journaled(result, false);
     add_preflight(result, result->analysis->record);
     add_failovers(result, result->analysis->record);
     RECORD_EACH (result->analysis->record, load_reduced, reduced)

@@ -105,7 +105,10 @@ static void measure_repair(struct arena *arena, const struct postgres_state_repl
                      "archiving WAL", UINT64_MAX - (uint64_t) server->unarchived.value,
                      arena_printf(arena, "%" PRId64 " files left", server->unarchived.value),
                      .of_repair = true});
-    if (repair == NULL)
+    if (server->blocked)
+        add(all, (struct measure){"deleting the old data",
+                                  (uint64_t) server->room_bytes.value / MIB, .of_repair = true});
+    if (repair == NULL || server->blocked)
         return;
     add(all, (struct measure){arena_printf(arena, "%.20s, listing or syncing files", repair->what),
                               (uint64_t) repair->syncing_cpu_ns, .of_repair = true});

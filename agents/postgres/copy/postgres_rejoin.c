@@ -29,7 +29,6 @@
 #include "lib/base/quote.h"
 #include "lib/data/json.h"
 #include "lib/os/work.h"
-#include "lib/protocol/kept_copy.h"
 
 enum { SETTINGS_MAX = 1024 * 1024 };
 
@@ -151,25 +150,14 @@ static enum status require_configuration(const struct rejoin *rejoin, struct err
     return STATUS_OK;
 }
 
-/* The erase of this member must first save its WAL, and may have to make room. */
-static enum status await_erase(const struct rejoin *rejoin, struct error *err)
-{
-    const char *data = rejoin->session->database.data;
-    const char *wal = tree_path(rejoin->arena, data, "pg_wal");
-
-    while (directory_is_blocked(data) || directory_is_blocked(wal))
-        if (!postgres_wait_turn(rejoin->call->deadline_ns))
-            return error_set(err, STATUS_EXISTS, "its erase has not released %s yet", data);
-    return STATUS_OK;
-}
-
 static enum status begin(struct rejoin *rejoin, const char *source, struct opt_int stall_ms,
                          int *ret_lock, struct error *err)
 {
     rejoin->stall_ms =
         (stall_ms.known ? stall_ms.value : deadline_left_ms(rejoin->call->deadline_ns)) / 3;
     TRY(postgres_require_host(rejoin->session, err));
-    TRY(await_erase(rejoin, err));
+    if (postgres_is_blocked(rejoin->session))
+        return error_set(err, STATUS_EXISTS, "its erase allows no rebuild yet");
     TRY(postgres_files_lock(rejoin->session, rejoin->call->deadline_ns, ret_lock, err));
     TRY(postgres_require_stopped(rejoin->session, err));
     TRY(postgres_lock_files_clear(rejoin->session, rejoin->call->deadline_ns, err));

@@ -51,8 +51,8 @@ static void warn_of_wal(struct engine *engine, const struct injection *injection
         journal_warn(engine->journal,
                      UNARCHIVED_WAL_WARNING
                      "a real loss of %s's drive would have left a gap of up to %s in the archive, "
-                     "and no restore would reach the present until the next base backup. With "
-                     "archive_mode = always, the standbys archive that WAL too",
+                     "and no restore would reach the present until the next base backup. Take one "
+                     "after every failover. With WAL-G, archive_mode = always prevents the gap",
                      node, units_size_text(bytes, size, sizeof size));
 }
 

@@ -428,6 +428,16 @@ static bool awaits_boot(struct step_run *run, const struct target_nodes *nodes)
     return true;
 }
 
+/* An action on an erased member may rebuild it. */
+static bool awaits_erase(const struct step_run *run, const struct target_nodes *nodes,
+                         const struct ha_state *state)
+{
+    const struct ha_member *member = ha_member_of(state, nodes->nodes[0]);
+
+    return run->step->kind == STEP_ACTION && member != NULL && member->server.blocked &&
+           !deadline_passed(run->started_ns + run->engine->scenario->recovery_ms * NS_PER_MS);
+}
+
 static bool survey_again(struct step_run *run, const struct ha_state *state)
 {
     struct engine *engine = run->engine;
@@ -522,7 +532,7 @@ void step_surveyed(void *argument, const struct ha_state *state)
     } else if (nodes.count == 0) { /* another step takes the rest of the zone */
         journal_begin(run, NULL, NULL, NULL);
         step_ended(run);
-    } else if (awaits_boot(run, &nodes)) {
+    } else if (awaits_boot(run, &nodes) || awaits_erase(run, &nodes, state)) {
         survey_soon(run);
     } else if (run->shown.count > 0 && !target_same_nodes(&nodes, &run->shown)) {
         error_set(&error, STATUS_ABORTED, "its target has changed since the operator's go");

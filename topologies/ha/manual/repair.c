@@ -47,6 +47,8 @@ static enum repair harder(const struct patient *patient)
 static enum repair repair_down(const struct patient *patient, const struct ha_member *member,
                                const struct ha_member *primary)
 {
+    if (member->server.blocked)
+        return REPAIR_WAIT;
     if (primary == NULL)
         return patient->deposed || member->erased ? REPAIR_WAIT : REPAIR_START;
     if (member->erased)

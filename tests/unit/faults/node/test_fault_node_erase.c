@@ -294,6 +294,21 @@ START_TEST(a_rebuild_needs_no_right_to_the_top_of_the_volume)
 }
 END_TEST
 
+START_TEST(a_server_that_could_not_be_asked_must_stream_again)
+{
+    database.superuser.user = "nobody";
+    OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
+
+    database.superuser.user = "postgres";
+    drive_inject(fault, &context, record);
+    await_unblocked();
+    copy_from_primary();
+    pg_ctl(DATA, "-o '-h 127.0.0.1 -k /tmp -c primary_conninfo=' start");
+    expect_waiting(record);
+    must_shell("test -d " ASIDE "/15/main/base");
+}
+END_TEST
+
 START_TEST(without_room_the_data_goes_before_the_rebuild)
 {
     fill_volume();
@@ -494,6 +509,7 @@ int main(void)
         a_rollback_gives_the_member_its_data_back,
         nothing_is_rolled_back_once_a_rebuild_may_have_begun,
         a_rebuild_needs_no_right_to_the_top_of_the_volume,
+        a_server_that_could_not_be_asked_must_stream_again,
         without_room_the_data_goes_before_the_rebuild,
         without_a_promotion_the_primary_gets_all_its_data_back,
         a_member_that_does_not_answer_may_have_been_promoted,

@@ -37,6 +37,7 @@ START_TEST(the_last_erase_follows_a_restore_on_the_member_that_will_restore)
     const json_t *real = sim_sent("postgres.restore", "{'node':'n1'}");
     ck_assert(json_equal(json_object_get(json_object_get(trial, "params"), "argv"),
                          json_object_get(json_object_get(real, "params"), "argv")));
+    ASSERT_SENT(2, "fault.inject", "{'params':{'copy_kept':true}}");
     ASSERT_SENT(1, "archive.trial", "{'params':{'missing':74}}");
     ASSERT_SENT(1, "postgres.restore", "{'params':{'missing':74}}");
 
@@ -141,7 +142,93 @@ START_TEST(only_a_disk_fault_needs_another_healthy_member)
 }
 END_TEST
 
+/* ---- the successor ---- */
+
+START_TEST(the_primary_is_erased_only_if_a_standby_could_be_promoted)
+{
+    static const char *const topologies[] = {
+        "promise: { durability: local }\nha: { manager: manual, promote: safe }\n",
+        "promise: { durability: local }\nha: { manager: manual, promote: allow-loss }\n"};
+
+    for (int allowed = 0; allowed <= 1; allowed++) {
+        sim_prepare(topologies[allowed], METHOD_OF(ERASE("n1")));
+        for (size_t i = 0; i < MODEL_NODES; i++)
+            model[i].sync_set = "";
+        sim_execute();
+        ck_assert_msg(injections_of("node.erase") == allowed, "%s", sim_run.output);
+        ck_assert(sim_says("no member could be promoted in place of n1") != allowed);
+    }
+
+    sim_prepare("", METHOD_OF(ERASE("[n1, n2]")));
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "no member could be promoted in place of n1");
+    ck_assert_int_eq(injections_of("node.erase"), 0);
+}
+END_TEST
+
+START_TEST(no_member_without_room_is_erased_if_commits_would_wait_for_its_rebuild)
+{
+    static const struct {
+        const char *scenario, *forecast;
+        int erased;
+    } cases[] = {{METHOD_OF(ERASE("[n2, n3]")), "{'lacks_room':true}", 0},
+                 {METHOD_OF(ERASE("[n2, n3]")), "{'lacks_room':false}", 2},
+                 {METHOD_OF(ERASE("n1")), "{'lacks_room':true}", 1}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        sim_prepare("", cases[i].scenario);
+        SIM_RULE(.method = "fault.forecast", .reply = cases[i].forecast);
+        sim_execute();
+        ck_assert_int_eq(injections_of("node.erase"), cases[i].erased);
+        ck_assert(sim_says("has no room to be rebuilt") == (cases[i].erased == 0));
+        ASSERT_SENT(0, "fault.inject", "{'params':{'copy_kept':true}}");
+    }
+}
+END_TEST
+
+START_TEST(an_action_waits_until_the_erased_member_may_be_rebuilt)
+{
+    sim_prepare(WITH_ACTION, METHOD_OF(ERASE("n3") ", { action: move, target: n3 }"));
+    const struct sim_rule *blocked =
+        SIM_RULE(.method = "postgres.state", .node = "n3", .phase = "method",
+                 .reply = "{'blocked':true}", .until_ns = deadline_in_ms(10000));
+    sim_execute();
+    ck_assert_int_gt(json_number(sim_event("step.start", NULL), "t", 0), blocked->until_ns);
+}
+END_TEST
+
+START_TEST(a_member_that_got_its_data_back_is_no_pass)
+{
+    sim_prepare("", METHOD_OF(ERASE("n1")));
+    SIM_RULE(.method = "fault.undo", .reply = "{'numbers':{'rolled_back':true}}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "it got its old data back");
+}
+END_TEST
+
 /* ---- the power driver ---- */
+
+static void erase_others(void *unused)
+{
+    (void) unused;
+    model_erase(&model[1]);
+    model_erase(&model[0]);
+}
+
+START_TEST(each_period_of_a_flap_passes_the_gate)
+{
+    static const char scenario[] = METHOD_OF("{ fault: node.power-loss, target: n3, for: 50s, "
+                                             "flap: { active: 1s, pause: 20s } }");
+
+    sim_prepare("", scenario);
+    sim_execute();
+    ck_assert_int_gt(injections_of("node.power-loss"), 2);
+
+    sim_prepare("", scenario);
+    SIM_RULE(.method = "fault.undo", .times = 1, .then = erase_others);
+    sim_execute();
+    ASSERT_SAYS(LAST_COPY);
+    ck_assert_int_eq(injections_of("node.power-loss"), 1);
+}
+END_TEST
 
 START_TEST(all_members_lose_power_only_after_one_has_kept_its_data)
 {
@@ -438,6 +525,10 @@ TEST_MAIN("data gate", 120, NULL, sim_remove, an_interrupted_trial_is_removed,
           an_optional_step_that_lacks_its_proof_does_not_pass,
           members_that_are_erased_one_by_one_count_together, damage_to_the_archive_voids_the_trial,
           only_a_disk_fault_needs_another_healthy_member,
+          the_primary_is_erased_only_if_a_standby_could_be_promoted,
+          no_member_without_room_is_erased_if_commits_would_wait_for_its_rebuild,
+          an_action_waits_until_the_erased_member_may_be_rebuilt,
+          a_member_that_got_its_data_back_is_no_pass, each_period_of_a_flap_passes_the_gate,
           all_members_lose_power_only_after_one_has_kept_its_data,
           members_that_lose_power_one_by_one_need_no_trial,
           a_cut_that_the_driver_lacks_is_unsupported,
