@@ -84,7 +84,8 @@ struct fault_context {
     /* By which inject() tells the guardian that its preparation has advanced. Or NULL. */
     enum status (*advanced)(const void *argument, struct error *err);
     const void *advanced_argument;
-    bool undone; /* undo() is over, and observe() is asked what is left of the effect */
+    bool undone;    /* undo() is over, and observe() is asked what is left of the effect */
+    bool copy_kept; /* for prepare(): another member is stopped, and keeps the last copy */
     /*
      * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down
      * alone, unless an earlier call died in between. An HA manager that can do it is asked to.
@@ -95,7 +96,6 @@ struct fault_context {
     /* Archives what that server had not, or else keeps it beside its data directory. */
     enum status (*save_wal)(const struct fault_context *context, const struct fault_old_wal *wal,
                             struct error *err);
-    bool copy_kept; /* for prepare(): another member is stopped, and keeps the last copy */
 
     /* fault.c sets these for each call: */
     struct arena *arena; /* lasts until the call has returned and its record is written */
