@@ -53,10 +53,9 @@ enum status json_read_file(const char *path, json_t **ret_json, struct error *er
     return STATUS_OK;
 }
 
-/* For all to read, whatever the umask lets others write. */
-static FILE *create(const char *path)
+static FILE *create(const char *path, mode_t mode)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
     FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
 
     if (fd >= 0 && file == NULL)
@@ -80,7 +79,7 @@ static enum status sync_folder(const char *path, struct error *err)
     return STATUS_OK;
 }
 
-enum status json_write_text(const char *path, const char *text, struct error *err)
+static enum status write_text(const char *path, const char *text, mode_t mode, struct error *err)
 {
     OWNED_BUFFER struct buffer temporary = BUFFER(4096);
 
@@ -88,7 +87,7 @@ enum status json_write_text(const char *path, const char *text, struct error *er
     if (temporary.overflow)
         return error_set(err, STATUS_INVALID, "path too long: %s", path);
     const char *name = buffer_text(&temporary);
-    OWNED_FILE FILE *file = create(name);
+    OWNED_FILE FILE *file = create(name, mode);
     if (file == NULL)
         return error_system(err, "could not create %s", name);
     if (fputs(text, file) == EOF || fflush(file) != 0 || fsync(fileno(file)) != 0 ||
@@ -98,6 +97,16 @@ enum status json_write_text(const char *path, const char *text, struct error *er
         return status;
     }
     return sync_folder(path, err);
+}
+
+enum status json_write_text(const char *path, const char *text, struct error *err)
+{
+    return write_text(path, text, 0600, err);
+}
+
+enum status json_write_public_text(const char *path, const char *text, struct error *err)
+{
+    return write_text(path, text, 0644, err);
 }
 
 char *json_document(const json_t *json)

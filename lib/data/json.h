@@ -24,8 +24,11 @@ MUST_CHECK enum status json_read_file(const char *path, json_t **ret_json, struc
 /* Write a file whole (temporary name, fsync, rename, fsync of the folder), indented by two, keys
  * sorted. */
 MUST_CHECK enum status json_write_file(const char *path, const json_t *json, struct error *err);
-/* The same for any text. */
+/* The same for any text. With both, only the owner can read the file. */
 MUST_CHECK enum status json_write_text(const char *path, const char *text, struct error *err);
+/* For a file that holds no results, and that others may read. */
+MUST_CHECK enum status json_write_public_text(const char *path, const char *text,
+                                              struct error *err);
 /* What json_write_file() writes; the caller frees it. NULL when `json` is no object or array. */
 char *json_document(const json_t *json);
 /* json_string() refuses text that is not UTF-8; this repairs it. */

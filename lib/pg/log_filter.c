@@ -82,10 +82,13 @@ static enum log_text kind_of(const char *line, const char *label_end)
 {
     if (ends_in(line, label_end, WORDS("STATEMENT", "QUERY")))
         return LOG_TEXT_SQL;
+    if (ends_in(line, label_end,
+                WORDS("FATAL", "FATALE", "FATALT", "ВАЖНО", "ФАТАЛЬНО", "치명적오류", "致命错误",
+                      "ფატალური")))
+        return LOG_TEXT_FATAL;
     return ends_in(line, label_end,
-                   WORDS("LOCATION", "FATAL", "PANIC", "FATALE", "FATALT", "PANIK", "PANICO",
-                         "ВАЖНО", "ПАНИКА", "ФАТАЛЬНО", "ПАНІКА", "치명적오류", "손상", "致命错误",
-                         "比致命错误还过分的错误", "ფატალური", "პანიკა"))
+                   WORDS("LOCATION", "PANIC", "PANIK", "PANICO", "ПАНИКА", "ПАНІКА", "손상",
+                         "比致命错误还过分的错误", "პანიკა"))
                ? LOG_TEXT_SERVER
                : LOG_TEXT_MESSAGE;
 }

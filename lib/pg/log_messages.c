@@ -19,7 +19,7 @@ static const char *const heads[] = {
     "duplicate key value violates unique constraint", "null value in column",
     "new row for relation", "insert or update on table", "update or delete on table",
     "permission denied for table", "conflict detected on relation",
-    "invalid value for parameter \"~\"",
+    "invalid value for parameter \"~\"", "invalid command-line argument",
     NULL};
 
 /* Shown to the end of their first line. */
@@ -120,6 +120,53 @@ static const char *const messages[] = {
     "User query might have needed ", "User was holding ",
     NULL};
 
+/* The same, but only as a FATAL, which an application cannot raise unless exit_on_error is on. */
+static const char *const fatal_messages[] = {
+    /* the system */
+    "could not access ", "could not allocate ", "could not attach ", "could not bind ",
+    "could not change ", "could not close ", "could not connect ", "could not create ",
+    "could not determine ", "could not drop ", "could not execute ", "could not find ",
+    "could not get ", "could not identify ", "could not initialize ", "could not load ",
+    "could not locate ", "could not look up ", "could not map ", "could not obtain ",
+    "could not open ", "could not read ", "could not receive ", "could not recover ",
+    "could not register ", "could not remove ", "could not resize ", "could not restore ",
+    "could not send ", "could not set ", "could not start ", "could not stat ", "could not write ",
+    "out of memory", "insufficient file descriptors ", "not enough shared memory ",
+    "huge pages not supported ", "epoll_", "pipe() failed", "semop(", "semctl(", "fcntl(",
+    /* the start */
+    "data directory ", "specified data directory ", "\"~\" is not a valid data directory",
+    "database files are incompatible ", "incorrect checksum in control file",
+    "control file contains ", "lock file \"", "bogus data in lock file ",
+    "pre-existing shared memory ", "no socket created ", "private key file \"",
+    "check of private key failed", "SSL is not supported ", "incompatible library ",
+    "resource manager with ID #", "required WAL directory ", "invalid data in file \"",
+    "backup_label contains ", "syntax error in history file", "invalid data in history file",
+    "database locale is incompatible ", "max_wal_senders ", "superuser_reserved_connections ",
+    "\"superuser_reserved_connections\" ", "~ must be loaded via ", "~ can only be loaded via ",
+    "\"~\" must be at least twice ", "parameter \"~\" requires a ",
+    "unrecognized configuration parameter \"", "multiple recovery targets ", "must specify ",
+    /* recovery and replication */
+    "recovery ", "requested recovery stop point ", "using recovery command file ",
+    "standby mode is not supported ", "mismatch in ", "maximum number of prepared transactions ",
+    "too many KnownAssignedXids", "too many replication slots ", "logical replication slot \"",
+    "physical replication slot \"", "replication slot file \"", "checksum mismatch for ",
+    "number of requested standby connections ", "cannot continue WAL streaming",
+    "timeline # ", "according to history file, ", "the standby was promoted ",
+    "invalid response from primary ", "invalid standby message ", "unexpected message type ",
+    "invalid timeline ", "archive modules ", "both ~ set$",
+    /* sessions */
+    "terminating ", "postmaster exited ", "connection to client lost", "sorry, too many clients ",
+    "remaining connection slots ", "too many connections for ", "~ authentication failed for ",
+    "authentication failed for user ", "canceling authentication ", "no pg_hba.conf entry ",
+    "pg_hba.conf rejects ", "connection requires a valid client certificate",
+    "client certificates can only be ", "role \"~\" does not exist", "role \"~\" is not permitted ",
+    "database \"~\" does not exist", "database \"~\" is not currently accepting ",
+    "cannot connect to invalid database ", "permission denied for database ",
+    "permission denied to start WAL sender", "must be superuser ", "no PostgreSQL user name ",
+    "unsupported frontend protocol ", "invalid frontend message type #", "invalid startup packet ",
+    "expected password response", "expected SASL response",
+    NULL};
+
 /* Of Ordeal's workload and of standbys. */
 static const char *const statements[] = {
     "/*ordeal ", "START_REPLICATION ", "CREATE_REPLICATION_SLOT ", "BASE_BACKUP ",
@@ -214,14 +261,24 @@ bool log_line_is_of_program(const char *line)
     return log_line_begins(slash != NULL ? slash + 1 : line, programs);
 }
 
+/* The length of the text up to the end of these words, or all of it. */
+static size_t up_to(const char *text, const char *words)
+{
+    const char *at = strstr(text, words);
+
+    return at != NULL ? (size_t) (at - text) + strlen(words) : strlen(text);
+}
+
 size_t log_message_shown(enum log_text kind, const char *text)
 {
     if (kind == LOG_TEXT_SQL)
         return match_any(statements, text) != NULL ? strlen(text) : 0;
     if (match("syntax error in file \"", text) != NULL)
-        return strlen(text);
+        return up_to(text, "near token");
     const char *head = match_any(heads, text); /* also of a FATAL, for exit_on_error */
     if (head != NULL)
         return (size_t) (head - text);
-    return kind == LOG_TEXT_SERVER || match_any(messages, text) != NULL ? strlen(text) : 0;
+    bool known = kind == LOG_TEXT_SERVER || match_any(messages, text) != NULL ||
+                 (kind == LOG_TEXT_FATAL && match_any(fatal_messages, text) != NULL);
+    return known ? strlen(text) : 0;
 }

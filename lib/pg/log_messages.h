@@ -8,7 +8,8 @@
 
 enum log_text {
     LOG_TEXT_MESSAGE, /* or a detail, hint or context */
-    LOG_TEXT_SERVER,  /* what RAISE cannot write, such as the message of a PANIC */
+    LOG_TEXT_FATAL,   /* with exit_on_error, every error is one */
+    LOG_TEXT_SERVER,  /* what no session can write, such as the message of a PANIC */
     LOG_TEXT_SQL
 };
 

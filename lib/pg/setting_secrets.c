@@ -8,6 +8,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
+#include "lib/pg/setting_value.h"
 #include "lib/rpc/keyed_hash.h"
 
 enum { DIGEST_DIGITS = 16, KEY_ID_DIGITS = 8 };
@@ -20,11 +21,17 @@ struct hiding {
     bool comparable;
 };
 
+bool setting_is_custom(const char *name)
+{
+    return strchr(name, '.') != NULL;
+}
+
 bool setting_is_secret(const char *name, bool known, const char *value)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    return redact_is_secret(name, value) || (!known && redact_may_be_secret(value)) ||
+    return setting_is_custom(name) || redact_names_secret(name) ||
+           (!known && redact_may_be_secret(value)) ||
            strcmp(redact_by_context(arena, value), value) != 0;
 }
 
@@ -61,13 +68,17 @@ static const char *without_patroni_prefix(const char *key)
     return strncmp(key, prefix, strlen(prefix)) == 0 ? key + strlen(prefix) : key;
 }
 
-/* Also gives a digest its key. */
+/* Also gives a digest its key. Patroni respells values, as 8s for 8000, which must not change it.
+ */
 static void hide_member(struct hiding *self, json_t *item, const char *member, bool secret)
 {
     const char *value = json_text(item, member, "");
 
     if (secret && value[0] != '\0' && !setting_is_digest(value))
-        json_object_set_new(item, member, setting_digest(value));
+        json_object_set_new(
+            item, member,
+            setting_digest(setting_as_in_view(self->arena, json_text(item, "_type", ""),
+                                              json_text(item, "_unit", ""), value)));
     value = json_text(item, member, "");
     if (self->key == NULL || !setting_is_digest(value))
         return;
@@ -89,7 +100,7 @@ static void hide_item(struct hiding *self, const char *stored_as, json_t *item)
         without_patroni_prefix(json_text(item, "name", json_text(item, "key", stored_as)));
     bool known = !json_is_null(json_object_get(item, "_type"));
 
-    if (strcmp(json_text(item, "_type", ""), "enum") == 0)
+    if (strcmp(json_text(item, "_type", ""), "enum") == 0 && !setting_is_custom(name))
         return;
     for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
         if (json_is_string(json_object_get(item, members[i])))
@@ -127,11 +138,13 @@ static void hide_patroni_config(struct hiding *self, json_t *fingerprint)
         const char *name = without_patroni_prefix(key);
         OWNED_JSON json_t *value = json_loads(json_text(item, "value", ""), JSON_DECODE_ANY, NULL);
 
-        hide_member(
-            self, item, "value",
-            name != key && json_is_string(value) &&
-                setting_is_secret(name, has_setting(json_object_get(fingerprint, "settings"), name),
-                                  json_string_value(value)));
+        hide_member(self, item, "value",
+                    name != key &&
+                        (setting_is_custom(name) ||
+                         (json_is_string(value) &&
+                          setting_is_secret(
+                              name, has_setting(json_object_get(fingerprint, "settings"), name),
+                              json_string_value(value)))));
     }
 }
 
@@ -145,10 +158,8 @@ static void hide_text(json_t *effect)
         const char *name = is, *was = strstr(is, ", was ");
         while (name > text && name[-1] != ' ')
             name--;
-        was = was != NULL ? was + strlen(", was ") : "0";
-        if (redact_is_secret(
-                without_patroni_prefix(arena_strndup(arena, name, (size_t) (is - name))),
-                arena_strndup(arena, was, strcspn(was, ";")))) {
+        name = without_patroni_prefix(arena_strndup(arena, name, (size_t) (is - name)));
+        if (redact_names_secret(name) || (was != NULL && setting_is_custom(name))) {
             json_object_set_new(effect, "text",
                                 json_sprintf("%.*s is [redacted]", (int) (is - text), text));
             return;

@@ -12,6 +12,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+/* A setting of an extension or an application. Each of its values counts as a secret. */
+bool setting_is_custom(const char *name);
 /* `known`: the server has a setting of that name. */
 bool setting_is_secret(const char *name, bool known, const char *value);
 /* The agent's form. Stored fingerprints have it, so it must stay. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/pg/setting_value.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -46,4 +47,22 @@ bool setting_values_equal(const char *type, const char *unit, const char *left, 
                setting_amount(right, unit, &amounts[1]) && amounts[0] <= amounts[1] &&
                amounts[0] >= amounts[1];
     return (strcmp(type, "bool") == 0 || strcmp(type, "enum") == 0) && param_same_word(left, right);
+}
+
+const char *setting_as_in_view(struct arena *arena, const char *type, const char *unit,
+                               const char *value)
+{
+    double amount = 0, one = 0;
+
+    if ((strcmp(type, "integer") == 0 || strcmp(type, "real") == 0) &&
+        setting_amount(value, unit, &amount) && setting_amount("1", unit, &one))
+        return arena_printf(arena, "%.15g", amount / one);
+    if (strcmp(type, "bool") != 0 && strcmp(type, "enum") != 0)
+        return value;
+    if (param_same_word(value, "on") || param_same_word(value, "off"))
+        return param_same_word(value, "on") ? "on" : "off";
+    char *lower = arena_strdup(arena, value);
+    for (char *at = lower; *at != '\0'; at++)
+        *at = (char) tolower((unsigned char) *at);
+    return lower;
 }

@@ -5,9 +5,14 @@
 
 #include <stdbool.h>
 
+#include "lib/base/arena.h"
+
 /* In bytes or microseconds. False if the text is no number with a known unit. */
 bool setting_amount(const char *text, const char *own_unit, double *ret_amount);
 /* Such as 8s and 8000, or True and on. `type` and `unit` are as in pg_settings, or "". */
 bool setting_values_equal(const char *type, const char *unit, const char *left, const char *right);
+/* As the column `setting` of pg_settings spells it. */
+const char *setting_as_in_view(struct arena *arena, const char *type, const char *unit,
+                               const char *value);
 
 #endif

@@ -272,18 +272,42 @@ json_t *description_of(const struct facts *facts)
 
 /* ---- descriptions of earlier releases ---- */
 
+/* The lines of pg_db_role_setting end in " = VALUE". */
+static const char *lines_hidden_like(const struct facts *facts, const char *was, const char *is)
+{
+    const char *text = NULL;
+
+    for (char *rest = arena_strdup(facts->arena, was); rest != NULL;) {
+        const char *line = strsep(&rest, "\n"), *equals = strstr(line, " = ");
+        const char *value = equals != NULL ? equals + strlen(" = ") : line;
+        const char *hash = member_hidden(facts, value);
+        const char *hidden = arena_printf(facts->arena, "%.*s%s", (int) (value - line), line,
+                                          hash != NULL ? hash : value);
+
+        if (strstr(is, hidden) != NULL)
+            line = hidden;
+        text = text == NULL ? line : arena_printf(facts->arena, "%s\n%s", text, line);
+    }
+    return text;
+}
+
+static const char *value_hidden_like(const struct facts *facts, const char *was, const char *is)
+{
+    if (strstr(is, MEMBER_HIDDEN) != is)
+        return lines_hidden_like(facts, was, is);
+    const char *hidden = member_hidden(facts, was);
+    return hidden != NULL && strcmp(hidden, is) == 0 ? is : was;
+}
+
 static json_t *hidden_like(const struct facts *facts, struct values before, struct values now)
 {
     json_t *copy = values_json(before);
 
     EACH_KEY (key, before) {
         const char *was = values_text(before, key), *is = values_text(now, key);
-        const char *hidden = was != NULL && is != NULL && strstr(is, MEMBER_HIDDEN) == is
-                                 ? member_hidden(facts, was)
-                                 : NULL;
 
-        if (hidden != NULL && strcmp(hidden, is) == 0)
-            json_object_set_new(copy, key, json_string(hidden));
+        if (was != NULL && is != NULL && strstr(is, MEMBER_HIDDEN) != NULL)
+            json_object_set_new(copy, key, json_string(value_hidden_like(facts, was, is)));
         else if (values_is_object(values_in(before, key)))
             json_object_set_new(copy, key,
                                 hidden_like(facts, values_in(before, key), values_in(now, key)));

@@ -127,8 +127,28 @@ struct member_comparison {
     struct values skipped;
     json_t *changed, *unknown;
     struct description_changes *changes;
-    bool hides, earlier;
+    bool stored; /* neither side can be hidden like the other */
+    bool hides, earlier, shows_custom;
 };
+
+static size_t count_of(const char *text, const char *part)
+{
+    size_t count = 0;
+
+    for (; (text = strstr(text, part)) != NULL; text++)
+        count++;
+    return count;
+}
+
+/* Releases up to 1.5 showed the numbers and Booleans of custom settings. */
+static bool only_one_hides(const char *name, const char *was, const char *is)
+{
+    return was != NULL && is != NULL &&
+           fnmatch("@(settings.*.*|pending.*.*|lines.pg_db_role_setting)", name, FNM_EXTMATCH) ==
+               0 &&
+           count_of(was, "\n") == count_of(is, "\n") &&
+           count_of(was, MEMBER_HIDDEN) != count_of(is, MEMBER_HIDDEN);
+}
 
 static void compare_fact(struct member_comparison *self, const char *path, const char *name,
                          struct values before, struct values now)
@@ -143,6 +163,10 @@ static void compare_fact(struct member_comparison *self, const char *path, const
         return;
     if (is == NULL && values_has(now, name)) {
         json_array_append_new(self->unknown, json_string(path));
+        return;
+    }
+    if (self->stored && only_one_hides(name, was, is)) {
+        self->shows_custom = true;
         return;
     }
     self->hides |= look_alike && !self->same_key;
@@ -222,6 +246,8 @@ static void compare_members(struct member_comparison self, struct values before,
              "does not describe them");
     if (lacks_services)
         omit(&self, "the proxy and the DCS", "does not describe them");
+    if (self.shows_custom)
+        omit(&self, "custom settings", "has them only as digests");
     if (self.hides)
         omit(&self, "values that may hold a secret, such as archive_command or a load's programs",
              "was made with another key of the orchestrator");
@@ -230,8 +256,9 @@ static void compare_members(struct member_comparison self, struct values before,
 /* ---- the whole ---- */
 
 static struct description_changes compare(struct arena *arena, struct values before,
-                                          struct values now, json_t *skipped, const char *source)
+                                          struct values now, json_t *skipped, bool stored)
 {
+    const char *source = stored ? "at least one side" : "the certificate";
     const struct values old = {description_flatten(arena, before)},
                         new = {description_flatten(arena, now)};
     json_t *changed = json_own(arena, json_array()), *unknown = json_own(arena, json_array());
@@ -246,7 +273,8 @@ static struct description_changes compare(struct arena *arena, struct values bef
     if (!is_within("data_mib", (struct values){skipped}))
         compare_data(before, now, changed, skipped);
     compare_members((struct member_comparison){arena, source, .changed = changed,
-                                               .unknown = unknown, .changes = &changes},
+                                               .unknown = unknown, .changes = &changes,
+                                               .stored = stored},
                     before, now, skipped);
     EACH_KEY (path, new) {
         if (!json_equal(json_own(arena, values_member_json(new, path)), json_null()) ||
@@ -273,7 +301,7 @@ static struct description_changes compare(struct arena *arena, struct values bef
 struct description_changes description_compare(struct arena *arena, struct values before,
                                                struct values now)
 {
-    return compare(arena, before, now, json_own(arena, json_object()), "the certificate");
+    return compare(arena, before, now, json_own(arena, json_object()), false);
 }
 
 static bool is_described(struct values object, const char *key)
@@ -314,7 +342,7 @@ struct description_changes description_compare_stored(struct arena *arena, struc
                                                       struct values now)
 {
     return compare(arena, common_part(arena, before, now), common_part(arena, now, before),
-                   json_own(arena, json_object()), "at least one side");
+                   json_own(arena, json_object()), true);
 }
 
 /* A restart puts these into effect. */
@@ -349,5 +377,5 @@ struct description_changes description_compare_tested(struct arena *arena, struc
         json_object_set_new(skipped, arena_printf(arena, "nodes.%s.host.wal", name), json_true());
         LIST_ADD(arena, *moved_wal, name);
     }
-    return compare(arena, before, now, skipped, "the certificate");
+    return compare(arena, before, now, skipped, false);
 }

@@ -95,7 +95,7 @@ static enum status make_parents(struct arena *arena, const char *path, struct er
 
     for (char *slash = strchr(copy + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        if (mkdir(copy, 0755) != 0 && errno != EEXIST)
+        if (mkdir(copy, 0700) != 0 && errno != EEXIST)
             return error_system(err, "could not create %s", copy);
         *slash = '/';
     }
@@ -136,7 +136,7 @@ static enum status make_unique(struct arena *arena, const char *path, const char
     const char *candidate = path;
 
     for (int i = 2; i < 100; i++) {
-        if (mkdir(candidate, 0755) == 0) {
+        if (mkdir(candidate, 0700) == 0) {
             *ret_path = candidate;
             return STATUS_OK;
         }
@@ -147,6 +147,12 @@ static enum status make_unique(struct arena *arena, const char *path, const char
     return error_system(err, "could not create %s", candidate);
 }
 
+/* It fails in another user's directory, where the modes of the files still protect them. */
+void files_make_private(const char *folder)
+{
+    (void) chmod(folder, 0700);
+}
+
 enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
                                const char **ret_folder, struct error *err)
 {
@@ -155,10 +161,12 @@ enum status files_outer_folder(struct arena *arena, const char *wanted, const ch
     TRY(make_parents(arena, path, err));
     if (wanted == NULL)
         return make_unique(arena, path, ret_folder, err);
-    if (mkdir(path, 0755) != 0 && errno != EEXIST)
+    if (mkdir(path, 0700) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", path);
     *ret_folder = path;
-    return want_empty(path, err);
+    TRY(want_empty(path, err));
+    files_make_private(path);
+    return STATUS_OK;
 }
 
 enum status files_run_folder(struct arena *arena, const char *wanted, const char *name,
@@ -170,7 +178,7 @@ enum status files_run_folder(struct arena *arena, const char *wanted, const char
 
     for (size_t i = 0; status == STATUS_OK && i < sizeof inner / sizeof inner[0]; i++) {
         const char *path = arena_printf(arena, "%s/%s", folder, inner[i]);
-        if (mkdir(path, 0755) != 0)
+        if (mkdir(path, 0700) != 0)
             status = error_system(err, "could not create %s", path);
     }
     if (status == STATUS_OK)

@@ -32,5 +32,7 @@ MUST_CHECK enum status files_run_folder(struct arena *arena, const char *wanted,
 /* The same without the folders of a run: what repeats and profiles put theirs into. */
 MUST_CHECK enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
                                           const char **ret_folder, struct error *err);
+/* Closes a directory of results that was there already to other users. */
+void files_make_private(const char *folder);
 
 #endif

@@ -123,7 +123,7 @@ static enum status write_signed(struct arena *arena, const char *directory,
     if (text == NULL)
         return error_set(err, STATUS_INTERNAL, "the certificate is not a JSON document");
     TRY(signer_sign(signer, text, strlen(text), signature, err));
-    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (fd < 0 || !file_write_all(fd, signature, sizeof signature) || fsync(fd) != 0)
         return error_system(err, "could not write %s", path);
     return json_write_text(arena_printf(arena, "%s/" CERTIFICATE_JSON, directory), text, err);

@@ -158,7 +158,7 @@ static enum status dry_run(struct certification *self, size_t index, struct dry_
     TRY(runs->prepare(runs->argument, self->sequence.planned[index].scenario, &options, err));
     options.risk_all_data = true; /* a finished run may have had that option */
     options.folder = state_path(&self->state, CERTIFICATE_RUNS "/.preflight");
-    mkdir(self->sequence.folder, 0755); /* a failure shows in the next step */
+    mkdir(self->sequence.folder, 0700); /* a failure shows in the next step */
     return engine_dry_run(self->arena, &self->runner, options, self->facts, ret_run, err);
 }
 
@@ -378,7 +378,7 @@ static enum status write_reports(struct certification *self, const struct certif
             ? certificate->reason
             : arena_printf(self->arena, "%s: %s", first_page_of(self->arena, certificate).headline,
                            certificate->reason);
-    mkdir(sequence->folder, 0755); /* for when nothing ran; a failure shows in the next step */
+    mkdir(sequence->folder, 0700); /* for when nothing ran; a failure shows in the next step */
     TRY(sequence_write_reports(sequence, err));
     const struct junit_suite verdict =
         junit_of_exit_code(self->arena, "certificate", sequence->exit_code, sequence->reason);

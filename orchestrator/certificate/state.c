@@ -166,6 +166,7 @@ enum status state_open(struct arena *arena, const char *directory, const struct 
     state.resumed = access(state_path(&state, CERTIFICATE_STATE), F_OK) == 0;
     if (!state.resumed)
         TRY(files_outer_folder(arena, directory, profile->name, &state.directory, err));
+    files_make_private(state.directory); /* an earlier release left it open */
     TRY(lock(&state, err));
     if (state.resumed && load(&state, key, err) != STATUS_OK) {
         error_context(err, "the certification in %s cannot be resumed", state.directory);
@@ -356,7 +357,7 @@ enum status state_set_aside(struct state *state, const char *run, const struct e
     const char *place = free_place(state, run), *parent = state_path(state, CERTIFICATE_UNFINISHED);
 
     assert(entry->state != ENTRY_FAILED);
-    if (mkdir(parent, 0755) != 0 && errno != EEXIST)
+    if (mkdir(parent, 0700) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", parent);
     json_object_set_new(state->unfinished, place,
                         JSON_OF(unfinished_run, .scenario = entry->name, .reason = entry->reason,

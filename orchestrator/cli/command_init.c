@@ -222,7 +222,7 @@ static enum status write_candidate(struct init *init, struct error *err)
 {
     const char *candidate = candidate_of(init);
 
-    TRY(json_write_text(candidate, init->description.text, err));
+    TRY(json_write_public_text(candidate, init->description.text, err));
     if (files_topology_named(init->arena, path_resolved(init->arena, candidate), &init->topology,
                              err) == STATUS_OK)
         return STATUS_OK;

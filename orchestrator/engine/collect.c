@@ -19,7 +19,7 @@ enum status collect_file(struct engine *engine, const char *node, const char *na
     OWNED_BUFFER struct buffer path = BUFFER(8192);
 
     buffer_printf(&path, "%s/%s/%s", engine->options->folder, folder, path_base(name));
-    OWNED_FD int fd = open(buffer_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    OWNED_FD int fd = open(buffer_text(&path), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)
         return error_system(err, "could not create %s", buffer_text(&path));
     return cluster_read_file(engine->cluster, node, name, fd, buffer_text(&path), err);

@@ -222,7 +222,7 @@ enum status exploration_run(const struct exploration_options *options, struct ex
         .began_ns = clock_boot_ns()};
 
     TRY(make_catalog(self, err));
-    if (mkdir(exploration_path(self, "scenarios"), 0755) != 0)
+    if (mkdir(exploration_path(self, "scenarios"), 0700) != 0)
         return error_system(err, "could not create %s", exploration_path(self, "scenarios"));
     engine_block_signals(); /* between runs a signal waits, so that it ends nothing half-way */
     if (search(self))

@@ -8,6 +8,7 @@
 #include <sys/resource.h>
 
 #include "lib/base/clock.h"
+#include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "orchestrator/reports/report.h"
 
@@ -27,9 +28,9 @@ static enum status replace_page(struct arena *arena, const char *folder, const s
                                 struct error *err)
 {
     const char *draft = draft_path(arena, folder);
-    OWNED_FILE FILE *file = fopen(draft, "we");
+    OWNED_FD int fd = open(draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
 
-    if (file == NULL || fputs(buffer_text(html), file) == EOF || fflush(file) != 0 ||
+    if (fd < 0 || !file_write_all(fd, buffer_text(html), html->length) ||
         rename(draft, arena_printf(arena, "%s/%s", folder, report_html.file)) != 0)
         return error_system(err, "could not write %s", draft);
     return STATUS_OK;

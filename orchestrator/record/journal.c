@@ -52,7 +52,7 @@ static enum status open_file(const char *folder, const char *name, int flags, in
     OWNED_BUFFER struct buffer path = BUFFER(8192);
 
     buffer_printf(&path, "%s/%s", folder, name);
-    int fd = open(buffer_text(&path), flags | O_APPEND | O_CLOEXEC, 0644);
+    int fd = open(buffer_text(&path), flags | O_APPEND | O_CLOEXEC, 0600);
     if (fd < 0)
         return error_system(err, "could not %s %s", (flags & O_CREAT) != 0 ? "create" : "open",
                             buffer_text(&path));

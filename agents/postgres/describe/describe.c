@@ -92,9 +92,9 @@ const char *describe_shown(const struct describing *self, const char *value)
 
 static const char *setting_value(const struct describing *self, const PGresult *rows, int row)
 {
-    const char *value = PQgetvalue(rows, row, 2);
-    bool secret = PQgetvalue(rows, row, 3)[0] != 'f' &&
-                  setting_is_secret(PQgetvalue(rows, row, 1), !PQgetisnull(rows, row, 3), value);
+    const char *name = PQgetvalue(rows, row, 1), *value = PQgetvalue(rows, row, 2);
+    bool secret = (PQgetvalue(rows, row, 3)[0] != 'f' || setting_is_custom(name)) &&
+                  setting_is_secret(name, !PQgetisnull(rows, row, 3), value);
 
     return secret ? describe_hidden(self, value) : describe_shown(self, value);
 }

@@ -95,7 +95,7 @@ static enum status logs_begin(struct engine *engine, struct error *err)
 static enum status write_redacted(const char *path, int flags, const char *text, size_t length,
                                   struct error *err)
 {
-    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0640);
+    OWNED_FD int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0600);
     OWNED_FILE FILE *file = fd < 0 ? NULL : fdopen(fd, "w");
 
     if (file == NULL)
@@ -131,7 +131,7 @@ static enum status fetch(struct engine *engine, const char *node, const char *so
 
     if (engine_hurried(engine))
         return error_set(err, STATUS_TIMEOUT, "fetching logs was interrupted");
-    if (mkdir(folder, 0755) != 0 && errno != EEXIST)
+    if (mkdir(folder, 0700) != 0 && errno != EEXIST)
         return error_system(err, "could not create %s", folder);
     const char *name = arena_printf(engine->arena, "%s-%s.log", node, source);
     return collect_log(engine, node, name, arena_printf(engine->arena, "%s/%s", folder, name), err);
@@ -213,7 +213,7 @@ void logs_keep_output(struct engine *engine, const char *node, const char *text)
                                     : arena_printf(arena, "%s/programs.log", folder);
     if (stat(path, &info) == 0 && info.st_size >= OUTPUT_BYTES)
         return;
-    (void) mkdir(folder, 0755);
+    (void) mkdir(folder, 0700);
     struct error error = {0};
     text = with_time(arena, text);
     if (write_redacted(path, O_APPEND, text, strlen(text), &error) != STATUS_OK)

@@ -95,9 +95,9 @@ static int open_log(const struct action *action)
 {
     const struct engine *engine = action->run->engine;
 
-    mkdir(arena_printf(engine->arena, "%s/actions", engine->options->folder), 0755);
+    mkdir(arena_printf(engine->arena, "%s/actions", engine->options->folder), 0700);
     return open(arena_printf(engine->arena, "%s/%s", engine->options->folder, action->log),
-                O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
+                O_RDWR | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 }
 
 static void keep(void *argument)

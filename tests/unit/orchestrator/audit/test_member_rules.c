@@ -232,6 +232,36 @@ START_TEST(hashes_of_another_key_are_no_change)
 }
 END_TEST
 
+static void all_have_pin(const char *value)
+{
+    all_have("settings.app.pin", value);
+    all_have("lines.pg_db_role_setting",
+             arena_printf(arena, "role a: work_mem = 1MB\\nrole a: app.pin = %s", value));
+}
+
+/* Releases up to 1.5 stored such a value in clear. */
+START_TEST(a_custom_setting_that_is_hidden_now_is_still_compared)
+{
+    topology.control.key = "LICENSE";
+    all_have_pin("48213907");
+    const struct values before = {described()};
+
+    for (int same = 0; same < 2; same++) {
+        all_have_pin(member_hidden(facts, same ? "48213907" : "1"));
+        const struct values now = {described()};
+        const struct description_changes stored = description_compare_stored(arena, before, now);
+
+        ck_assert_uint_eq(
+            description_compare(arena, description_hidden_like(facts, before, now), now)
+                .changed.count,
+            same ? 0 : 2 * CLIENT);
+        ck_assert_uint_eq(stored.changed.count, 0);
+        ck_assert_str_eq(description_list(arena, stored.omitted),
+                         "custom settings: at least one side has them only as digests");
+    }
+}
+END_TEST
+
 START_TEST(a_fact_that_cannot_be_read_is_not_unchanged)
 {
     all_have("locale.x", "installed");
@@ -301,4 +331,5 @@ TEST_MAIN("member rules", 20, setup, teardown, the_member_that_differs_from_most
           the_application_must_log_in_wherever_it_can_be_tried,
           every_change_is_listed_and_only_some_count, hashes_of_another_key_are_no_change,
           an_earlier_certificate_shows_no_change, another_cluster_is_compared_by_role,
-          a_fact_that_cannot_be_read_is_not_unchanged, a_restart_by_the_tests_stops_no_resume)
+          a_fact_that_cannot_be_read_is_not_unchanged, a_restart_by_the_tests_stops_no_resume,
+          a_custom_setting_that_is_hidden_now_is_still_compared)
