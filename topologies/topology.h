@@ -140,6 +140,7 @@ struct topology {
         const char *tool;        /* of topologies/archive; NULL: no archive to test */
         const char *listed_tool; /* instead of `tool`, if only its origin is checked */
         bool list_only;
+        bool is_own; /* the user says that no other cluster uses it; also without a section */
         const char *program, *config; /* on the nodes; `config` may be NULL */
         const char *const *prefix;    /* argv before `program` that sets its environment, or NULL */
         const char *includes;         /* pgBackRest's config-include-path; NULL: the usual */

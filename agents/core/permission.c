@@ -50,6 +50,7 @@ static const char *const reads[] = {
     "archive.room",
     "archive.needs",
     "archive.list",
+    "archive.ask",
     "postgres.relation-files",
     NULL,
 };

@@ -93,8 +93,8 @@ json_t *policy_summary(const char *state_folder)
 
     if (policy_load(arena, state_folder, &policy, &err) != STATUS_OK)
         return json_pack("{s:o}", "error", json_lossy_string(err.message));
-    return json_pack("{s:o, s:b, s:O?}", "path", json_lossy_string(policy.path), "target",
-                     policy.target, "allow", policy.allow);
+    return json_pack("{s:o, s:b, s:b, s:O?}", "path", json_lossy_string(policy.path), "target",
+                     policy.target, "production", policy.production, "allow", policy.allow);
 }
 
 /* --- the rules ------------------------------------------------------------------------------- */

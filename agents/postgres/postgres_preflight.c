@@ -28,6 +28,7 @@
 #include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/pg/pg_guest.h"
+#include "lib/pg/pg_production.h"
 
 #define OWN_SETTINGS "'client_min_messages', 'default_transaction_read_only', 'synchronous_commit'"
 
@@ -37,6 +38,7 @@ static const char server_query[] =
     "'version_number', current_setting('server_version_num')::int,"
     "'in_recovery', pg_is_in_recovery(),"
     "'superuser', current_setting('is_superuser')::bool,"
+    "'production', " PG_PRODUCTION_DATABASE ","
     "'settings', json_object_agg(name, reset_val), 'setting_sources',"
     " json_object_agg(name, CASE WHEN pending_restart THEN source || ', restart pending'"
     " ELSE source END),"
@@ -101,6 +103,7 @@ static const char archiver_query[] =
     "SELECT json_build_object('waiting', count(*),"
     "'waiting_s', coalesce(extract(epoch FROM now() - min(modification))::bigint, 0),"
     "'timeout_s', (SELECT setting::int FROM pg_settings WHERE name = 'archive_timeout'),"
+    "'last', (SELECT substring(last_archived_wal, '^[0-9A-F]{24}$') FROM pg_stat_archiver),"
     "'failing', (SELECT last_failed_wal FROM pg_stat_archiver"
     " WHERE last_failed_time > coalesce(last_archived_time, '-infinity')))"
     " FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'";

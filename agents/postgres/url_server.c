@@ -10,7 +10,6 @@
 #include "lib/base/quote.h"
 #include "lib/data/ledger_server.h"
 #include "lib/pg/pg_guest.h"
-#include "lib/pg/pg_production.h"
 #include "lib/protocol/protocol.h"
 
 enum { CONNECT_MS = 20000, LOGIN_MS = 10000, PAUSE_MS = 250 };
@@ -52,7 +51,6 @@ static const char access_query[] =
     " WHERE rolname = session_user AND rolconnlimit >= 0),"
     " (SELECT datconnlimit - (SELECT count(*) FROM others WHERE datid = oid) FROM pg_database"
     " WHERE datname = current_database() AND datconnlimit >= 0))),"
-    "'production', " PG_PRODUCTION_DATABASE ","
     "'reads_statistics', pg_has_role('pg_read_all_stats', 'USAGE'),"
     "'schemas', (SELECT coalesce(json_agg(json_build_object('name', name, 'run', run)"
     " ORDER BY run, name), '[]') FROM " RUN_SCHEMAS "))";

@@ -6,8 +6,8 @@
 #include "lib/base/timestamp.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
-#include "lib/pg/archive_command.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/failover_gate.h"
 #include "orchestrator/audit/member.h"
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/checks/check.h"
@@ -28,18 +28,14 @@ static bool has_section(const struct facts *facts)
 
 static bool lacks_section(const struct facts *facts)
 {
-    return !has_section(facts);
+    return !has_section(facts) && !facts->topology->archive.is_own;
 }
 
 /* ---- other clusters ---- */
 
 static void no_section(const struct audit *audit)
 {
-    const struct preflight_settings *settings = &audit->server->settings;
-
-    if (member_may_lead(ha_member_of(&audit->facts->state, audit->node)) &&
-        strcmp(settings->archive_mode, "off") != 0 &&
-        !archive_command_discards(settings->archive_command))
+    if (member_archives(audit->facts, audit->node))
         audit_found(
             audit,
             "WAL is archived, but the topology has no archive section, so Ordeal cannot "
@@ -226,7 +222,8 @@ const struct audit_rule archive_rules[] = {
      .source = FACT_ORIGIN,
      .risk = RISK_DATA,
      .preflight = true,
-     .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
+     .why = "If this cluster is a copy that kept the original's archive, a run writes there. "
+            "Outside a lab, a failover needs `own-archive: yes` if the archive cannot be listed.",
      .fix = "Check that the archiver can list the archive. `ordeal deploy` offers to add any line "
             "shown here to the members' policies.",
      .check = origin_unchecked,
@@ -235,10 +232,12 @@ const struct audit_rule archive_rules[] = {
      .source = FACT_SERVER,
      .risk = RISK_DATA,
      .preflight = true,
-     .why = "If this cluster is a copy that kept the original's archive, a run writes there.",
+     .why = "If this cluster is a copy that kept the original's archive, a run writes there. "
+            "Outside a lab, Ordeal therefore refuses what could cause a failover.",
      .fix = "Let `ordeal init --update` add the archive section; if that is "
             "commented out, complete it. With another "
-            "archiver than WAL-G or pgBackRest, check yourself that the archive is this cluster's.",
+            "archiver than WAL-G or pgBackRest, check yourself that the archive is this cluster's, "
+            "and add `own-archive: yes` to the topology.",
      .check = no_section,
      .applies = lacks_section},
     {.id = "archive-list-only",

@@ -5,6 +5,7 @@
 
 #include "lib/base/redact.h"
 #include "lib/base/utf8.h"
+#include "orchestrator/audit/production.h"
 #include "orchestrator/base/hint.h"
 
 enum { TEXT_SIZE = 1024 };
@@ -12,9 +13,9 @@ enum { TEXT_SIZE = 1024 };
 const struct audit_rule *const *audit_tables(void)
 {
     static const struct audit_rule *const tables[] = {
-        cluster_rules, manager_rules, server_rules,   host_rules,    rewind_rules,
-        archive_rules, url_rules,     consumer_rules, version_rules, resource_rules,
-        need_rules,    member_rules,  site_rules,     NULL};
+        cluster_rules, manager_rules, server_rules,   host_rules,       rewind_rules,
+        archive_rules, url_rules,     consumer_rules, version_rules,    resource_rules,
+        need_rules,    member_rules,  site_rules,     production_rules, NULL};
 
     return tables;
 }

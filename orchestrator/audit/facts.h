@@ -65,6 +65,7 @@ struct facts {
     struct {
         struct origin origin;
         struct texts omissions;  /* what could not be checked, and why */
+        const char *unexamined;  /* why a part of the cluster's archive was not listed; or NULL */
         const char *allow_lines; /* that a policy lacks for it; or NULL */
     } archive;
     const char *logged_cause; /* "; why" a member does not stream; or NULL */

@@ -2,7 +2,7 @@
 /*
  * The base backups, their system identifier, the WAL, and last the members. Where the WAL cannot be
  * listed, the archiver is asked for the primary's current segment, which every agent and policy
- * allows. What cannot be read limits the decision, and refuses nothing.
+ * allows. What cannot be read limits the decision, and is left to failover_gate.c.
  *
  * The reader has only a copy of a container's settings, which may name another archive than the one
  * that a run writes to. So with containers, the evidence comes from the primary. It also does if
@@ -46,6 +46,19 @@ static void not_checked(const struct inquiry *inquiry, const char *what, const c
 {
     LIST_ADD(inquiry->arena, inquiry->facts->archive.omissions,
              arena_printf(inquiry->arena, "%s: %s", what, why));
+}
+
+/* The first reason stays. */
+static void note_unexamined(const struct inquiry *inquiry, const char *why)
+{
+    if (inquiry->facts->archive.unexamined == NULL)
+        inquiry->facts->archive.unexamined = why;
+}
+
+static void not_listed(const struct inquiry *inquiry, const char *what, const char *why)
+{
+    not_checked(inquiry, what, why);
+    note_unexamined(inquiry, arena_printf(inquiry->arena, "could not list its %s: %s", what, why));
 }
 
 /* ---- base backups ---- */
@@ -115,7 +128,7 @@ static struct fact list_backups(struct inquiry *inquiry)
     const struct fact backups = facts_backups_on(facts, primary->name, &inquiry->repositories);
     if (backups.state != FACT_KNOWN && inquiry->repositories.count == 0 &&
         !only_primary_lists(inquiry)) {
-        not_checked(inquiry, "repositories as the primary sees them", backups.problem);
+        not_listed(inquiry, "repositories as the primary sees them", backups.problem);
         inquiry->witness = inquiry->reader;
         facts->facts[FACT_BACKUPS] =
             facts_backups_on(facts, inquiry->reader, &inquiry->repositories);
@@ -131,7 +144,7 @@ static void add_backups(struct inquiry *inquiry, const struct fact *backups)
     const char *problem = NULL;
 
     if (backups->state != FACT_KNOWN) {
-        not_checked(inquiry, "base backups", backups->problem);
+        not_listed(inquiry, "base backups", backups->problem);
         return;
     }
     for (size_t i = 0; i < json_array_size(backups->json); i++) {
@@ -241,8 +254,8 @@ static bool list_repositories(struct inquiry *inquiry)
         if (list_on(inquiry, inquiry->witness, way, deadline_in_ms(LIST_MS), &error) == STATUS_OK)
             listed = true;
         else
-            not_checked(inquiry, arena_printf(inquiry->arena, "WAL in repo%s", repository->key),
-                        error.message);
+            not_listed(inquiry, arena_printf(inquiry->arena, "WAL in repo%s", repository->key),
+                       error.message);
     }
     return listed;
 }
@@ -252,9 +265,27 @@ static void add_wal(struct inquiry *inquiry)
     struct error error = {0};
 
     if (!list_repositories(inquiry) && !list_wal(inquiry, deadline_in_ms(LIST_MS), &error))
-        not_checked(inquiry,
-                    probe_wal(inquiry) ? "WAL, except the primary's current segment" : "WAL",
-                    error.message);
+        not_listed(inquiry,
+                   probe_wal(inquiry) ? "WAL, except the primary's current segment" : "WAL",
+                   error.message);
+}
+
+/* The topology may describe another archive than the one that archive_command writes to. */
+static void find_last_segment(const struct inquiry *inquiry)
+{
+    const struct postgres_preflight_reply *server =
+        facts_preflight(inquiry->facts, inquiry->facts->state.primary);
+
+    if (server == NULL || server->archiver == NULL || server->archiver->last == NULL)
+        return;
+    EACH (file, inquiry->evidence.files)
+        if (file->backup == NULL && strspn(file->wal, "0123456789ABCDEF") == WAL_NAME_SIZE - 1 &&
+            strcmp(file->wal, server->archiver->last) >= 0)
+            return;
+    note_unexamined(inquiry, arena_printf(inquiry->arena,
+                                          "the primary has archived %s, but not to the place that "
+                                          "the topology's archive section describes",
+                                          server->archiver->last));
 }
 
 /* ---- all of it ---- */
@@ -287,6 +318,7 @@ static enum status inquire(struct inquiry *inquiry, struct error *err)
         TRY(cluster_pause(inquiry->cluster, origin->watch_s * 1000, err));
         TRY(decide(inquiry, err));
     }
+    find_last_segment(inquiry);
     if (origin->kind == ORIGIN_UNCHECKED)
         not_checked(inquiry, "earlier timelines", origin->text);
     return STATUS_OK;
@@ -327,7 +359,7 @@ void facts_ask_origin(struct facts *facts)
     if (topology->archive.accept_until != NULL)
         timestamp_parse(topology->archive.accept_until, &inquiry.evidence.accepted_s);
     if (inquire(&inquiry, &error) != STATUS_OK)
-        not_checked(&inquiry, "files", error.message);
+        not_listed(&inquiry, "files", error.message);
     facts->archive.allow_lines = missing_lines(facts);
     facts->facts[FACT_ORIGIN].state = FACT_KNOWN;
 }
@@ -349,18 +381,9 @@ enum status origin_require_archiving(const struct ha_state *state, struct error 
     return STATUS_REFUSED;
 }
 
-enum status origin_require_own(const struct topology *topology, struct cluster *cluster,
-                               const struct ha_state *state, const char **ret_warning,
-                               struct error *err)
+enum status origin_require_own(struct facts *facts, const char **ret_warning, struct error *err)
 {
-    struct ha ha = {.driver = ha_of(topology, true), .cluster = cluster, .topology = topology};
-    struct facts *facts = facts_new(state->arena, &ha);
-
     *ret_warning = NULL;
-    if (archiver_use(topology).archiver == NULL)
-        return STATUS_OK;
-    TRY(origin_require_archiving(state, err));
-    facts->state = *state;
     facts_ask_origin(facts);
     const struct audit_findings findings = audit_preflight(facts, FACT_ORIGIN);
     EACH (finding, findings) {

@@ -10,11 +10,10 @@ void facts_ask_origin(struct facts *facts);
 /* Refuses if archive_mode is off on the primary: a base backup would be useless, or misplaced. */
 MUST_CHECK enum status origin_require_archiving(const struct ha_state *state, struct error *err);
 /*
- * For a fault on the archive outside a run. STATUS_REFUSED unless this cluster archives there, and
- * no other. `ret_warning` says what was not checked, or is NULL; it is in the arena of `state`.
+ * For a fault outside a run: asks, and refuses if another cluster writes to the archive.
+ * `ret_warning` says what was not checked, or is NULL.
  */
-MUST_CHECK enum status origin_require_own(const struct topology *topology, struct cluster *cluster,
-                                          const struct ha_state *state, const char **ret_warning,
+MUST_CHECK enum status origin_require_own(struct facts *facts, const char **ret_warning,
                                           struct error *err);
 
 #endif

@@ -65,15 +65,6 @@ static void hidden_catalogs(const struct audit *audit)
                     access->hidden);
 }
 
-static void marked_production(const struct audit *audit)
-{
-    const struct preflight_access *access = audit->server->access;
-
-    if (access != NULL && access->production != NULL)
-        audit_found(audit, "database %s is marked as production, so a run needs --production",
-                    access->production);
-}
-
 static void takes_any_host(const struct audit *audit)
 {
     const struct pg_url *url = &audit->topology->url->url;
@@ -92,12 +83,6 @@ const struct audit_rule url_rules[] = {
      .why = "Each run writes to a schema of its own.",
      .fix = "Grant it CREATE on the database.",
      .check = may_not_create},
-    {.id = "production-database",
-     .source = FACT_SERVER,
-     .access = WITH_URL,
-     .why = "Stresses and failovers affect every client of the server.",
-     .fix = "Test a copy, and remove \"ordeal: production\" from the database's comment there.",
-     .check = marked_production},
     {.id = "host-list",
      URL_RULE,
      .risk = RISK_OUTAGE,

@@ -169,7 +169,7 @@ static enum status show_server(struct arena *arena, struct topology *topology, s
     fprintf(stderr, "server       %s: PostgreSQL %.*s, %" PRId64 " free connections%s\n",
             url->url.text, (int) strspn(server->version, "0123456789."), server->version,
             server->access->free_connections, server->access->pooler ? ", behind a pooler" : "");
-    url->production = server->access->production;
+    url->production = server->production;
     if (url->production != NULL)
         fprintf(stderr, "production   marked in the comment on database %s\n",
                 terminal_plain(arena_strdup(arena, url->production)));
@@ -194,6 +194,7 @@ enum status access_topology(struct arena *arena, const struct invocation *invoca
     TRY(url != NULL ? topology_set_url(arena, topology, url, err)
                     : files_any_topology(arena, file, &topology, err));
     *ret_topology = topology;
+    files_take_own_archive(invocation, topology);
     TRY(access_actions(arena, invocation, topology, err));
     if (topology->url == NULL)
         return refuse_connection(invocation, err);

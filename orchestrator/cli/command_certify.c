@@ -175,6 +175,7 @@ static const struct command_option options[] = {
      .help = "on a terminal, do not ask before the first fault"},
     OPTION_PRODUCTION,
     OPTION_RISK_ALL_DATA,
+    OPTION_OWN_ARCHIVE,
     {.name = "json", .group = FOR_OUTPUT, .help = "print certificate.json instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

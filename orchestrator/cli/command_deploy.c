@@ -40,12 +40,13 @@ static int save_agent(struct arena *arena, const char *source, const char *direc
 static int run_deploy(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct deploy_options options = {.yes = invocation_flag(invocation, "yes"),
-                                           .production = invocation_flag(invocation, "production"),
-                                           .renew = invocation_flag(invocation, "renew"),
-                                           .allow_passwords =
-                                               invocation_flag(invocation, "allow-passwords"),
-                                           .agent = invocation_option(invocation, "agent")};
+    const struct deploy_options options = {
+        .yes = invocation_flag(invocation, "yes"),
+        .production = invocation_flag(invocation, "production"),
+        .allow_faults = invocation_flag(invocation, "allow-faults"),
+        .renew = invocation_flag(invocation, "renew"),
+        .allow_passwords = invocation_flag(invocation, "allow-passwords"),
+        .agent = invocation_option(invocation, "agent")};
     const char *save = invocation_option(invocation, "save-agent");
     struct topology *topology = NULL;
     struct error err = {0};
@@ -85,7 +86,10 @@ static const struct command_option deploy_options[] = {
     {.name = "allow-passwords",
      .group = FOR_CONSENT,
      .help = "add password rules to a cluster that admits only certificates"},
-    OPTION_PRODUCTION,
+    {.name = "production",
+     .group = FOR_CONSENT,
+     .help = "the cluster is production: its agents answer doctor and verify, and allow no fault"},
+    {.name = "allow-faults", .group = FOR_CONSENT, .help = "with --production, allow faults, too"},
     {.name = "agent",
      .value = "DIR",
      .help = "directory of the agent to install (default: that of this program)"},
@@ -110,9 +114,11 @@ const struct command command_deploy = {
     .text =
         "Inspects the nodes, shows what it will do and asks. It then creates a CA and "
         "certificates, copies and starts the agents, and adds database roles and missing pg_hba "
-        "rules. A node without a policy gets one that allows all faults. To an existing policy it "
-        "adds only the commands and files that the topology needs, and with --yes only if nobody "
-        "has edited that policy.\n\n"
+        "rules. A node without a policy gets one that allows all faults, or on production none. To "
+        "an existing policy it "
+        "adds the commands and files that the topology needs, and with --yes only if nobody "
+        "has edited that policy. On production, a policy that nobody has edited allows faults only "
+        "if the latest deploy had --allow-faults.\n\n"
         "Run it again after a change of the topology, to finish after a failure, to upgrade the "
         "agents, or to renew certificates that expire within 30 days. It refuses while a fault is "
         "active.",

@@ -5,6 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
+#include "orchestrator/audit/production.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/cli/next.h"
 #include "orchestrator/doctor/doctor.h"
@@ -55,12 +56,15 @@ static void repeat_access(struct arena *arena, const struct invocation *invocati
 
 /* For production it is `plan`: a line that is ready to paste must not start faults there. */
 static void print_next(struct arena *arena, const struct invocation *invocation,
-                       const struct topology *topology, bool has_errors)
+                       const struct facts *facts, bool has_errors)
 {
+    const struct topology *topology = facts->topology;
     OWNED_BUFFER struct buffer before = BUFFER(65536);
     OWNED_BUFFER struct buffer words = BUFFER(65536);
     bool production = invocation_flag(invocation, "production");
-    bool marked = topology->url != NULL && topology->url->production != NULL;
+    bool marked =
+        production_marked_on(facts) != NULL ||
+        (facts->state.primary != NULL && production_allows_no_run(facts, facts->state.primary));
 
     if (has_errors) {
         buffer_puts(&before, "Correct the errors above.\n");
@@ -88,7 +92,7 @@ static int run_doctor(const struct invocation *invocation)
     print_diagnosis(invocation, diagnosis);
     bool has_errors = diagnosis_count(diagnosis).errors > 0;
     if (!invocation_flag(invocation, "json"))
-        print_next(arena, invocation, topology, has_errors);
+        print_next(arena, invocation, diagnosis->facts, has_errors);
     return has_errors ? EXIT_REFUSED : EXIT_PASS;
 }
 

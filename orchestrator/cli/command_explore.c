@@ -159,6 +159,7 @@ static const struct command_option options[] = {
      .help = "run the minimal scenario N times to see how often it fails (default: 3)"},
     OPTION_PRODUCTION,
     OPTION_RISK_ALL_DATA,
+    OPTION_OWN_ARCHIVE,
     {.name = "json", .group = FOR_OUTPUT, .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

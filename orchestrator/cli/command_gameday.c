@@ -89,6 +89,7 @@ static const struct command_option options[] = {
              "above 333 commits/s)"},
     OPTION_PRODUCTION,
     OPTION_RISK_ALL_DATA,
+    OPTION_OWN_ARCHIVE,
     {.name = "json", .group = FOR_OUTPUT, .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

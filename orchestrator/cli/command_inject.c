@@ -10,7 +10,9 @@
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/failover_gate.h"
 #include "orchestrator/audit/origin_facts.h"
+#include "orchestrator/audit/production.h"
 #include "orchestrator/audit/risk_gate.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/base/terminal.h"
@@ -18,6 +20,7 @@
 #include "orchestrator/cli/single_fault.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/suggestion.h"
+#include "topologies/archive/archiver.h"
 #include "topologies/ha/ha.h"
 
 enum { HOLD_MIN_MS = 100 };
@@ -207,34 +210,46 @@ static enum status resolve(struct inject *inject, struct error *err)
     return read_params(inject, err);
 }
 
-static enum status check_archive(const struct inject *inject, struct error *err)
+static enum status check_archive(struct facts *facts, const struct step *step, struct error *err)
 {
+    bool changes_archive =
+        (step->fault->needs & NEEDS_ARCHIVE) != 0 && archiver_use(facts->topology).archiver != NULL;
     const char *warning = NULL;
 
-    if ((inject->single.fault->needs & NEEDS_ARCHIVE) != 0)
-        TRY(origin_require_own(inject->single.topology, inject->single.cluster, &inject->state,
-                               &warning, err));
+    if (changes_archive)
+        TRY(origin_require_archiving(&facts->state, err));
+    if (changes_archive || failover_gate_applies(facts, step))
+        TRY(origin_require_own(facts, &warning, err));
+    TRY(failover_gate_check(facts, step, err));
     if (warning != NULL)
-        fprintf(stderr, "warning: %s\n", terminal_plain(arena_strdup(inject->arena, warning)));
+        fprintf(stderr, "warning: %s\n", terminal_plain(arena_strdup(facts->arena, warning)));
     return STATUS_OK;
 }
 
-static enum status check_risk(struct inject *inject, struct error *err)
+static enum status check(struct inject *inject, struct error *err)
 {
     const struct single_fault *single = &inject->single;
     struct ha ha = {.driver = ha_of(single->topology, false),
                     .cluster = single->cluster,
                     .topology = single->topology};
     struct facts *facts = facts_new(inject->arena, &ha);
+    const char **names = arena_array(inject->arena, single->nodes.count + 1, sizeof *names);
     const struct step step = {.name = single->fault->name,
                               .kind = STEP_FAULT,
                               .fault = single->fault,
+                              .target = {.nodes = names},
                               .params = inject->params,
                               .end = &end_conditions[END_AT_TIME],
                               .hold_ms = single->hold_ms};
     OWNED_BUFFER struct buffer warnings = BUFFER(65536);
 
+    for (size_t i = 0; i < single->nodes.count; i++)
+        names[i] = single->nodes.nodes[i]->name;
     facts->state = inject->state;
+    facts_ask_servers(facts);
+    if (!invocation_flag(inject->invocation, "production"))
+        TRY(production_refuse(facts, err));
+    TRY(check_archive(facts, &step, err));
     TRY(risk_gate_single(facts, step, &single->nodes,
                          invocation_flag(inject->invocation, "risk-all-data"), &warnings, err));
     fputs(buffer_text(&warnings), stderr);
@@ -245,8 +260,7 @@ static enum status carry_out(struct inject *inject, struct error *err)
 {
     TRY(prepare(inject, err));
     TRY(resolve(inject, err));
-    TRY(check_archive(inject, err));
-    TRY(check_risk(inject, err));
+    TRY(check(inject, err));
     loop_on_signal(cluster_loop(inject->single.cluster), SIGINT, on_signal, inject);
     loop_on_signal(cluster_loop(inject->single.cluster), SIGTERM, on_signal, inject);
     return single_fault_carry_out(&inject->single, err);
@@ -286,6 +300,7 @@ static const struct command_option options[] = {
      .help = "duration of the fault; required except for one-shot faults"},
     OPTION_PRODUCTION,
     OPTION_RISK_ALL_DATA,
+    OPTION_OWN_ARCHIVE,
     {.name = "with", .value = "KEY=VALUE", .help = "a parameter of the fault; may be repeated"},
     {.name = NULL},
 };

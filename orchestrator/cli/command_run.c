@@ -136,6 +136,7 @@ static const struct command_option options[] = {
              "as inconclusive"},
     OPTION_PRODUCTION,
     OPTION_RISK_ALL_DATA,
+    OPTION_OWN_ARCHIVE,
     {.name = "json", .group = FOR_OUTPUT, .help = "print one JSON object instead of the summary"},
     OPTION_VERBOSE,
     {.name = NULL},

@@ -63,10 +63,17 @@ static enum status load_topology(struct arena *arena, const char *path,
     return (*ret_topology)->url == NULL ? STATUS_OK : files_refuse_url(err);
 }
 
+void files_take_own_archive(const struct invocation *invocation, struct topology *topology)
+{
+    topology->archive.is_own |= invocation_flag(invocation, "own-archive");
+}
+
 enum status files_topology(struct arena *arena, const struct invocation *invocation,
                            struct topology **ret_topology, struct error *err)
 {
-    return load_topology(arena, invocation_option(invocation, "topology"), ret_topology, err);
+    TRY(load_topology(arena, invocation_option(invocation, "topology"), ret_topology, err));
+    files_take_own_archive(invocation, *ret_topology);
+    return STATUS_OK;
 }
 
 enum status files_topology_path(struct arena *arena, const char *name, const char **ret_path,
@@ -101,7 +108,9 @@ enum status files_topology_of(struct arena *arena, const struct invocation *invo
         return files_refuse_url(err);
     if (path == NULL && access(recorded->file, F_OK) == 0)
         path = recorded->file;
-    return load_topology(arena, path, ret_topology, err);
+    TRY(load_topology(arena, path, ret_topology, err));
+    files_take_own_archive(invocation, *ret_topology);
+    return STATUS_OK;
 }
 
 void files_suggest_scenario(struct arena *arena, const char *name, struct error *err)

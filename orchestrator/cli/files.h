@@ -37,6 +37,11 @@
         .name = "risk-all-data", .group = FOR_CONSENT,                                             \
         .help = "allow what can destroy all data or leave a WAL gap; a lab does not need it"       \
     }
+#define OPTION_OWN_ARCHIVE                                                                         \
+    {                                                                                              \
+        .name = "own-archive", .group = FOR_CONSENT,                                               \
+        .help = "no other cluster uses the archive: fail over even if it cannot be examined"       \
+    }
 #define OPTION_VERBOSE                                                                             \
     {                                                                                              \
         .name = "verbose", .group = FOR_OUTPUT, .letter = 'v',                                     \
@@ -66,6 +71,8 @@ void files_complain(const struct yaml_errors *errors);
 MUST_CHECK enum status files_any_topology(struct arena *arena, const char *path,
                                           struct topology **ret_topology, struct error *err);
 MUST_CHECK enum status files_refuse_url(struct error *err);
+/* --own-archive stands for the topology's key of that name. */
+void files_take_own_archive(const struct invocation *invocation, struct topology *topology);
 /* The file of a lab that is up, or `name` itself. */
 MUST_CHECK enum status files_topology_path(struct arena *arena, const char *name,
                                            const char **ret_path, struct error *err);

@@ -145,6 +145,18 @@ const char *consent_updated(struct arena *arena, const char *policy)
     return arena_printf(arena, "%.*s%s%s", (int) (at - policy), policy, notice, at + strlen(old));
 }
 
+const char *consent_for_production(struct arena *arena, const char *policy, bool target)
+{
+    static const char key[] = "\ntarget: ", mark[] = "\nproduction: yes\n";
+    const char *value = strstr(policy, key);
+
+    if (value == NULL)
+        return policy;
+    value += strlen(key);
+    return arena_printf(arena, "%.*s%s%s%s", (int) (value - policy), policy, target ? "yes" : "no",
+                        strchrnul(value, '\n'), strstr(policy, mark) == NULL ? mark + 1 : "");
+}
+
 bool consent_is_target(const struct topology_node *node)
 {
     return node->roles != ROLE_POWER;

@@ -28,6 +28,8 @@ const char *consent_policy(struct arena *arena, bool yes, bool target, const jso
 const char *consent_entries(struct arena *arena, bool yes, const json_t *entries);
 /* The policy without the comment of earlier releases that deploy never changes it. */
 const char *consent_updated(struct arena *arena, const char *policy);
+/* A policy that deploy has written, with `production: yes` and that value of `target`. */
+const char *consent_for_production(struct arena *arena, const char *policy, bool target);
 /* Does a new policy allow faults on this node? None acts on one that only drives the power. */
 bool consent_is_target(const struct topology_node *node);
 

@@ -211,17 +211,34 @@ static void add_with_list(struct arena *arena, struct changes *changes, const ch
     changes_add(arena, changes, node, what);
 }
 
+static bool allows_faults(const struct deployment *deployment, size_t index)
+{
+    return consent_is_target(deployment->site->hosts[index].node) &&
+           (!deployment->options->production || deployment->options->allow_faults);
+}
+
+static void plan_consent(const struct deployment *deployment, size_t index, struct changes *changes)
+{
+    struct arena *arena = deployment->site->arena;
+    const char *node = deployment->site->hosts[index].node->name;
+
+    if (allows_faults(deployment, index))
+        changes_add(arena, changes, node,
+                    "allow ALL FAULTS, including reboots and erasing volumes, in " POLICY);
+    if (deployment->options->production)
+        changes_add(arena, changes, node,
+                    allows_faults(deployment, index)
+                        ? "mark the node as production in " POLICY
+                        : "mark the node as production, and allow no fault, in " POLICY);
+}
+
 static void plan_policy(const struct deployment *deployment, size_t index, struct changes *changes)
 {
     struct arena *arena = deployment->site->arena;
     const struct topology_node *node = deployment->site->hosts[index].node;
     const json_t *list = new_list(deployment, index);
 
-    if (consent_is_target(node))
-        changes_add(arena, changes, node->name,
-                    "allow ALL FAULTS, including reboots and erasing volumes, in " POLICY);
-    if (database_production(deployment->database) != NULL)
-        changes_add(arena, changes, node->name, "mark the node as production in " POLICY);
+    plan_consent(deployment, index, changes);
     add_with_list(arena, changes, node->name,
                   "let the agent run and read only this, as listed in " POLICY ":", list);
 }
@@ -256,6 +273,8 @@ static void plan_host(const struct deployment *deployment, size_t index, struct 
                          inspection->systemd ? "as ordeald.service" : "under its own supervisor"));
     if (needs_policy(deployment, index))
         plan_policy(deployment, index, changes);
+    if (extension->for_production)
+        plan_consent(deployment, index, changes);
     if (extension->entries != NULL)
         add_with_list(
             arena, changes, node->name,
@@ -282,12 +301,14 @@ static enum status plan(struct deployment *deployment, struct changes *changes, 
     enum status status = certificates_plan(site->arena, site->topology, deployment->options->renew,
                                            &deployment->certificates, &local, err);
 
-    deployment->extensions = extensions_plan(site, deployment->inspections, deployment->options);
     if (status == STATUS_OK)
         status = list_files(deployment, err);
     if (status == STATUS_OK)
         status = database_plan_deploy(site, deployment->options, is_upgrade(deployment),
                                       &deployment->database, &database, err);
+    if (status == STATUS_OK)
+        deployment->extensions = extensions_plan(site, deployment->inspections, deployment->options,
+                                                 database_production(deployment->database) != NULL);
     TRY(site_report_unchanged(site, status, err));
     changes_add_lines(site->arena, changes, "This host", buffer_text(&local));
     for (size_t i = 0; i < site->count; i++)
@@ -330,8 +351,8 @@ static void record_consent(const struct deployment *deployment)
         const char *policy =
             consent_policy(site->arena, deployment->options->yes,
                            consent_is_target(site->hosts[i].node), new_list(deployment, i));
-        if (database_production(deployment->database) != NULL)
-            policy = arena_printf(site->arena, "%sproduction: yes\n", policy);
+        if (deployment->options->production)
+            policy = consent_for_production(site->arena, policy, allows_faults(deployment, i));
         commands[i] = NODE_COMMAND(site->arena, "consent");
         commands[i].input = policy;
         commands[i].input_size = strlen(policy);
@@ -370,7 +391,11 @@ static bool advise(const struct deployment *deployment, size_t index, struct cha
                     terminal_plain(arena_strdup(site->arena, policy->error)));
         return false;
     }
-    if ((node->roles & ROLE_DATABASE) != 0 && !policy->target) {
+    if (policy->target && deployment->extensions[index].edited && deployment->options->production &&
+        !deployment->options->allow_faults)
+        changes_add(site->arena, advice, node->name,
+                    "Faults stay allowed until " POLICY " has `target: no` and `production: yes`.");
+    if ((node->roles & ROLE_DATABASE) != 0 && !policy->target && !policy->production) {
         changes_add(site->arena, advice, node->name,
                     "Runs are refused until " POLICY " has `target: yes`.");
         return false;
@@ -432,8 +457,10 @@ static void print_outcome(const struct deployment *deployment)
 
         if (!site_host_ok(&site->hosts[i]))
             continue;
-        printf("%s: %s%s\n", site->hosts[i].node->name,
+        const struct hello_policy *policy = deployment->policies[i];
+        printf("%s: %s%s%s\n", site->hosts[i].node->name,
                ready[i] && postponed == NULL ? "ready" : "deployed, but not ready",
+               policy->production && !policy->target ? " for doctor and verify" : "",
                extension->edited && extension->entries == NULL ? "; its own policy was kept" : "");
     }
     if (postponed != NULL)

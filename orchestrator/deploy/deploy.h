@@ -8,6 +8,7 @@
 struct deploy_options {
     bool yes;             /* do not ask */
     bool production;      /* accept a cluster that is marked as production */
+    bool allow_faults;    /* also there */
     bool renew;           /* issue all certificates again, and change the passwords */
     bool allow_passwords; /* add rules even where only certificates are admitted */
     const char *agent;    /* directory of the agent's programs; NULL: this program's */

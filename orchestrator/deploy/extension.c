@@ -111,8 +111,27 @@ static void plan(const struct site *site, const struct topology_node *node,
     extension->obstacle = NULL;
 }
 
+/* An administrator's policy is that person's own decision. */
+static void plan_production(const struct site *site, const struct topology_node *node,
+                            const struct deploy_options *options, bool marked,
+                            struct extension *extension)
+{
+    const char *text = extension->after != NULL ? extension->after : extension->before;
+    const struct yaml_node *list = NULL;
+    struct policy policy;
+
+    if (extension->edited || !options->production || !parse(site->arena, text, &policy, &list) ||
+        !(marked || policy.production))
+        return;
+    const char *wanted =
+        consent_for_production(site->arena, text, options->allow_faults && consent_is_target(node));
+    extension->for_production = strcmp(wanted, text) != 0;
+    if (extension->for_production)
+        extension->after = wanted;
+}
+
 struct extension *extensions_plan(struct site *site, const struct inspection *inspections,
-                                  const struct deploy_options *options)
+                                  const struct deploy_options *options, bool marked)
 {
     struct extension *extensions = arena_array(site->arena, site->count, sizeof *extensions);
     struct remote_command *commands = site_commands(site);
@@ -129,6 +148,7 @@ struct extension *extensions_plan(struct site *site, const struct inspection *in
         extensions[i].before =
             strlen(commands[i].output) == commands[i].output_size ? commands[i].output : "";
         plan(site, site->hosts[i].node, options, &extensions[i]);
+        plan_production(site, site->hosts[i].node, options, marked, &extensions[i]);
     }
     return extensions;
 }
@@ -142,7 +162,7 @@ void extensions_apply(struct site *site, const struct extension *extensions)
     for (size_t i = 0; i < site->count; i++) {
         const struct extension *extension = &extensions[i];
 
-        if (extension->entries == NULL)
+        if (extension->after == NULL)
             continue;
         commands[i] =
             NODE_COMMAND(site->arena, "replace_policy",

@@ -11,6 +11,7 @@
 #include "lib/rpc/tls.h"
 #include "orchestrator/audit/member.h"
 #include "orchestrator/audit/origin_facts.h"
+#include "orchestrator/audit/production.h"
 #include "orchestrator/doctor/doctor.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/scenario_reading.h"
@@ -153,7 +154,7 @@ static void on_refused(void *argument, const struct owner_refusal *refusal)
         (size_t) (topology_node(facts->topology, refusal->node) - facts->topology->nodes);
     struct node_facts *node = &facts->nodes[index];
 
-    if (node->no_session == NULL)
+    if (node->no_session == NULL && !production_allows_no_run(facts, node->node))
         node->facts[FACT_CONSENT] =
             (struct fact){.state = FACT_FAILED,
                           .problem = arena_strdup(facts->arena, refusal->text),
@@ -168,7 +169,7 @@ static void ask_for_load(struct facts *facts, const struct topology_node *node, 
     OWNED_JSON json_t *reply = NULL;
     struct error error = {0};
 
-    if (node == NULL)
+    if (node == NULL || production_allows_no_run(facts, node))
         return;
     struct fact *consent = &facts->nodes[node - facts->topology->nodes].facts[FACT_CONSENT];
     if (consent->state != FACT_KNOWN)
@@ -286,6 +287,16 @@ static void ask_with_sessions(struct facts *facts)
     facts_ask_restorer(facts);
 }
 
+/* Where no run can begin anyway, the questions need no --production. */
+static bool is_only_examined(const struct facts *facts)
+{
+    for (size_t i = 0; i < facts->topology->node_count; i++)
+        if ((facts->nodes[i].node->roles & ROLE_DATABASE) != 0 &&
+            production_allows_no_run(facts, facts->nodes[i].node))
+            return true;
+    return false;
+}
+
 struct diagnosis *doctor_examine(struct arena *arena, const struct topology *topology,
                                  const char *run, bool production)
 {
@@ -298,8 +309,10 @@ struct diagnosis *doctor_examine(struct arena *arena, const struct topology *top
         facts->facts[FACT_CA] = read_certificate(arena, topology->control.ca);
         facts->facts[FACT_CERTIFICATE] = read_certificate(arena, topology->control.certificate);
     }
-    if (look(facts, run) && dial(facts, &(struct cluster_options){
-                                            .run = run, .production = production, .purge = true})) {
+    if (look(facts, run) &&
+        dial(facts, &(struct cluster_options){.run = run,
+                                              .production = production || is_only_examined(facts),
+                                              .purge = true})) {
         ask_with_sessions(facts);
         diagnosis_ask_faults(diagnosis);
         read_clocks(facts);

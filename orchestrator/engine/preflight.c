@@ -15,6 +15,8 @@
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/capacity.h"
 #include "orchestrator/audit/description.h"
+#include "orchestrator/audit/failover_gate.h"
+#include "orchestrator/audit/production.h"
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/audit/site.h"
 #include "orchestrator/base/hint.h"
@@ -394,6 +396,31 @@ static enum status check_policies(const struct inspection *inspection, struct er
                : STATUS_OK;
 }
 
+/* Nothing more is tried on such a cluster. A member that did not answer has its own refusal. */
+static enum status check_production(const struct inspection *inspection, struct error *err)
+{
+    struct engine *engine = inspection->engine;
+    struct error error = {0};
+
+    if (engine->options->production || production_marked_on(inspection->facts) == NULL ||
+        production_refuse(inspection->facts, &error) == STATUS_OK)
+        return STATUS_OK;
+    preflight_refuse(engine, PRODUCTION_RULE, NULL, error.hint, "%s", error.message);
+    return preflight_outcome(engine, err);
+}
+
+/* After the parts, of which one has examined the archive unless the run is refused already. */
+static void check_failover_gate(const struct inspection *inspection)
+{
+    struct engine *engine = inspection->engine;
+    const struct scenario *scenario = engine->scenario;
+    struct error error = {0};
+
+    for (size_t i = 0; i < scenario->step_count && engine->preflight.refusals == 0; i++)
+        if (failover_gate_check(inspection->facts, &scenario->steps[i], &error) != STATUS_OK)
+            preflight_refuse(engine, "archive-origin", NULL, error.hint, "step %s", error.message);
+}
+
 static void check_remote_apply(struct inspection *inspection)
 {
     const struct postgres_preflight_reply *server =
@@ -444,6 +471,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     check_zone(&inspection);
     check_failover(&inspection);
     facts_ask_servers(inspection.facts);
+    TRY(check_production(&inspection, err));
     journal_sizes(&inspection);
     engine->preflight.capacity = capacity_of(inspection.facts, engine->scenario);
     check_replication(&inspection);
@@ -456,6 +484,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
         part->check(engine, inspection.facts);
     if (engine->preflight.lacks == 0) /* otherwise the scenario could not run with them either */
         check_needs(&inspection);
+    check_failover_gate(&inspection);
     if (engine->preflight.refusals == 0) {
         describe_cluster(&inspection);
         return journal_failure(engine->journal, err);

@@ -22,6 +22,7 @@ static const char *const schema_name = "ordeal/topology-1";
 struct sections {
     const char *schema, *name, *kind;
     int64_t boot_ms;
+    bool own_archive;
     const struct yaml_node *promise, *ha, *control, *database, *endpoint, *power, *archive, *logs,
         *ssh, *nodes, *connection, *actions, *read_endpoint, *load, *prometheus;
 };
@@ -515,6 +516,7 @@ const struct yaml_field topology_file_fields[] = {
      .fields = read_endpoint_fields},
     SECTION(power, YAML_NODE, .fields = power_fields),
     SECTION(archive, YAML_NODE, .fields = archive_fields),
+    {.name = "own-archive", .type = YAML_BOOLEAN, .offset = offsetof(struct sections, own_archive)},
     SECTION(prometheus, YAML_NODE, .fields = topology_prometheus_fields),
     SECTION(logs, YAML_NODE, .fields = log_fields),
     SECTION(nodes, YAML_NODE, .fields = topology_node_fields, .list = true),
@@ -552,6 +554,7 @@ static void read_root(struct loading *loading, const struct yaml_node *root)
     read_database(loading, sections.database);
     if (sections.archive != NULL)
         read_archive(loading, sections.archive);
+    loading->topology->archive.is_own = sections.own_archive;
     if (sections.power != NULL)
         read_power(loading, sections.power);
     if (sections.logs != NULL)

@@ -334,10 +334,7 @@ static void use_url(bool used)
 
 static void marked_production(bool bad)
 {
-    use_url(bad);
-    answer(PRIMARY, FACT_SERVER,
-           "{'access': {'free_connections': 9, 'reads_statistics': false, 'schemas': [],"
-           " 'production': 'shop'}}");
+    answer(PRIMARY, FACT_SERVER, bad ? "{'production': 'shop'}" : "{}");
 }
 
 static void host_list(bool bad)
@@ -573,6 +570,9 @@ static const struct example {
     {"other-schema", "DROP SCHEMA ordeal_x CASCADE;", .change = other_schema},
     {"unreplicated", "fsync is off", .change = unreplicated},
     {"production-database", "shop is marked as production", .change = marked_production},
+    {"production-node", "allows no run or fault", NULL, PRIMARY, FACT_GREETING,
+     "{'policy': {'production': true, 'target': false}}",
+     "{'policy': {'production': true, 'target': true}}"},
     {"host-list", "may connect to a standby", .change = host_list},
     {"hidden-catalogs", "may not use pg_roles", .change = hidden_catalogs},
     {"not-visible", "the hosts and their logs", .change = use_url},

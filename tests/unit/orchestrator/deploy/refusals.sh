@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 20 s
+# takes: 40 s
 # Hosts that share /opt or cannot run the agent, production, servers that admit only certificates,
 # and an API that the agent cannot use.
 # shellcheck disable=SC2317 # cases are called through check
@@ -25,11 +25,33 @@ check 'fapolicyd' gives 4 'db2: fapolicyd is enforcing*rules.d*nothing was chang
 on 2 sh -ec 'mkdir -p /etc/fapolicyd/rules.d; cat >/etc/fapolicyd/rules.d/25-ordeal.rules' \
     <<<'allow perm=any all : dir=/opt/ordeal/'
 
+printf '%s\n' 'schema: ordeal/scenario-1' 'title: Idle' 'workload: { kind: ledger, clients: 1, rate: 50/s }' \
+    'method: [{ pause: 1s }]' 'checks: { durability: {} }' >idle.yaml
 sql 1 "COMMENT ON DATABASE postgres IS 'ordeal: production'"
 check 'production' gives 4 'postgres on db1 is marked as production*--production' deploy --yes
 check 'production is unchanged' is_clean
-check 'with --production' gives 0 'mark the node as production*db1: ready' deploy --yes --production
-check 'its agents ask for the flag' gives 4 'this is a production node' inject process.freeze --target db2 --for 1s
+streams_as_db2() { [ "$(sql 1 'SELECT application_name, state FROM pg_stat_replication')" = 'db2|streaming' ]; }
+slot=(inject postgres.slot --target db1 --for 1s)
+no_fault='mark the node as production, and allow no fault*db1: ready for doctor and verify'
+check 'with --production' gives 0 "$no_fault" deploy --yes --production
+check 'no fault is allowed' gives 4 'not marked as a target' "${slot[@]}" --production
+check 'nor a run' gives 4 'not marked as a target' run "$work/idle.yaml" --production
+sql 2 "ALTER SYSTEM SET primary_conninfo = 'host=192.0.2.1 user=postgres application_name=db2'"
+pg_ctl 2 restart
+eventually streams_as_db2
+check 'doctor works' gives 0 'production-database*production-node*plan smoke' doctor --production
+check 'also without the flag' gives 0 'production-node*plan smoke' doctor
+check 'the user asks for faults' gives 0 'allow ALL FAULTS*db1: ready' deploy --yes --production --allow-faults
+check 'they need the flag' gives 4 'is marked as production' "${slot[@]}"
+check 'and work with it' gives 0 'undone' "${slot[@]}" --production
+sql 1 'COMMENT ON DATABASE postgres IS NULL'
+check 'its agents ask for the flag' gives 4 'this is a production node' "${slot[@]}"
+check 'the next deploy takes them back' gives 0 "$no_fault" deploy --yes --production
+check 'so none is allowed' gives 4 'not marked as a target' "${slot[@]}" --production
+check 'undeploy without the comment' gives 0 'db1: removed' undeploy --yes
+check 'before it is marked' gives 0 'allow ALL FAULTS*db1: ready' deploy --yes
+sql 1 "COMMENT ON DATABASE postgres IS 'ordeal: production'"
+check 'after it is marked' gives 0 "$no_fault" deploy --yes --production
 check 'undeploy from production' gives 0 'db1: removed' undeploy --yes
 sql 1 'COMMENT ON DATABASE postgres IS NULL'
 

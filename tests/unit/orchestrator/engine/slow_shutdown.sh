@@ -32,6 +32,6 @@ YAML
     rm slow
 } &
 ordeal_gives 1 '(db1 waited for the archiver before it shut down) with archive_command' \
-    run scenario.yaml -t topology.yaml -o run --watch-for 0s \
+    run scenario.yaml -t topology.yaml -o run --own-archive --watch-for 0s \
     --action 'restart=touch /tmp/slow; while [ -e /tmp/slow ]; do sleep 0.1; done'
 if grep shared_buffers out; then exit 1; fi

@@ -84,7 +84,92 @@ START_TEST(a_policy_that_does_not_let_the_primary_list_only_warns)
 }
 END_TEST
 
-TEST_MAIN("origin", 60, NULL, sim_remove, a_policy_that_does_not_let_the_primary_list_only_warns,
+/* ---- an archive that cannot be examined ---- */
+
+#define ARCHIVES "{'settings':{'archive_mode':'on', 'archive_command':'push %p'}}"
+#define FAILOVER "method: [" KILL_PRIMARY "]\n"
+#define UNEXAMINED "an archive that Ordeal cannot examine: "
+
+static void prepare_archiving(const char *topology, const char *scenario, const char *server)
+{
+    sim_prepare(topology, scenario);
+    SIM_RULE(.method = "postgres.preflight", .reply = server);
+}
+
+START_TEST(without_a_section_a_failover_needs_the_users_word)
+{
+    prepare_archiving("", FAILOVER, ARCHIVES);
+    ASSERT_RUN(EXIT_REFUSED, UNEXAMINED "the topology has no archive section");
+    ASSERT_SENT(0, "load.prepare", NULL);
+    prepare_archiving("own-archive: yes\n", FAILOVER, ARCHIVES);
+    ASSERT_PASSES();
+    prepare_archiving("", FAILOVER, "{'settings':{'archive_mode':'off'}}");
+    ASSERT_PASSES();
+    prepare_archiving("", FAILOVER, "{'settings':{'archive_mode':'on', 'archive_command':':'}}");
+    ASSERT_PASSES();
+}
+END_TEST
+
+START_TEST(the_gate_goes_by_the_target_and_not_by_the_expectation)
+{
+    static const char *const refused[] = {
+        "method: [{ fault: process.freeze, target: n1, with: { process: postmaster }, for: 1s,"
+        " expect: { failover: no } }]\n",
+        "method: [{ fault: process.kill, target: { role: any, process: postmaster } }]\n",
+        "method: [{ fault: network.partition, target: { link: primary -> standby }, for: 1s }]\n",
+        "method: [{ switchover: yes }]\n", MOVE};
+
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        prepare_archiving(WITH_ACTION, refused[i], ARCHIVES);
+        ASSERT_RUN(EXIT_REFUSED, UNEXAMINED);
+    }
+    prepare_archiving("", SHORT_FAULT, ARCHIVES);
+    ASSERT_RUN(EXIT_PASS, "the topology has no archive section");
+}
+END_TEST
+
+START_TEST(an_archive_that_cannot_be_listed_needs_it_too)
+{
+    for (int own = 0; own < 2; own++) {
+        prepare_archiving(own ? WITH_ARCHIVE "own-archive: yes\n" : WITH_ARCHIVE, FAILOVER,
+                          ARCHIVES);
+        SIM_RULE(.method = "archive.list", .status = STATUS_FAILED);
+        SIM_RULE(.method = "archive.scan", .status = STATUS_NOT_FOUND);
+        ASSERT_RUN(own ? EXIT_PASS : EXIT_REFUSED,
+                   own ? "passed" : UNEXAMINED "could not list its WAL");
+    }
+    prepare_archiving(WITH_ARCHIVE, FAILOVER, ARCHIVES);
+    ASSERT_PASSES();
+}
+END_TEST
+
+START_TEST(so_does_a_section_that_describes_another_place)
+{
+    for (int there = 0; there < 2; there++) {
+        prepare_archiving(WITH_ARCHIVE, FAILOVER,
+                          "{'settings':{'archive_mode':'on', 'archive_command':'push %p'},"
+                          " 'archiver':{'waiting':0, 'waiting_s':0, 'timeout_s':60, 'failing':null,"
+                          " 'last':'000000010000000000000001'}}");
+        SIM_RULE(.method = "archive.list",
+                 .reply = there ? LISTED("000000010000000000000001") : "{'files':[]}");
+        ASSERT_RUN(there ? EXIT_PASS : EXIT_REFUSED, there ? "passed" : "but not to the place");
+    }
+}
+END_TEST
+
+START_TEST(the_users_word_does_not_override_evidence)
+{
+    prepare_archiving(WITH_ARCHIVE "own-archive: yes\n", FAILOVER, ARCHIVES);
+    SIM_RULE(.method = "archive.list", .reply = LISTED("000000010000000000000090"));
+    ASSERT_RUN(EXIT_REFUSED, "another cluster has written to the archive");
+}
+END_TEST
+
+TEST_MAIN("origin", 60, NULL, sim_remove, without_a_section_a_failover_needs_the_users_word,
+          the_gate_goes_by_the_target_and_not_by_the_expectation,
+          an_archive_that_cannot_be_listed_needs_it_too,
+          so_does_a_section_that_describes_another_place, the_users_word_does_not_override_evidence,
+          a_policy_that_does_not_let_the_primary_list_only_warns,
           an_archive_that_is_only_listed_is_checked_but_not_tested,
           a_run_without_archive_checks_is_refused_too, the_topology_accepts_a_doubt,
           without_a_listing_the_current_segment_decides, an_unreadable_archive_only_warns,
