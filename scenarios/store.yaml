@@ -4,12 +4,12 @@
 schema: ordeal/profile-1
 title: Object storage failures
 scenarios:
+  - restore-from-slow-store # first, so that its timed restore replays no other run
   - archive-and-primary-kill
   - store-away
   - store-crash
   - store-away-and-primary-kill
   - store-throttles
   - upload-killed
-  - restore-from-slow-store
   - two-primaries-archive
   - volume-erased

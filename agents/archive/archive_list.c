@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * archive.list: reduces the names and times of all WAL files to three for each timeline, and omits
- * the timelines that ended before since_s. It reads no file, so it needs no key of an encrypted
- * archive.
+ * the timelines that ended before since_s. With segment_bytes it also names all files, as ranges.
+ * It reads no file, so it needs no key of an encrypted archive.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -18,6 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/timestamp.h"
+#include "lib/data/array.h"
 #include "lib/os/container.h"
 #include "lib/os/own_process.h"
 #include "lib/os/program_output.h"
@@ -41,6 +42,9 @@ struct summary {
     struct arena *arena;
     int64_t since_s;
     void *timelines; /* a tree of tsearch() */
+    bool keeps_all;
+    size_t count;
+    struct wal_file *all;
     struct archive_list_reply reply;
 };
 
@@ -95,6 +99,8 @@ static void consider(struct summary *summary, const char *object, int64_t writte
     if (length == 0)
         return;
     memcpy(file.name, base, length);
+    if (summary->keeps_all)
+        ARRAY_APPEND(summary->arena, summary->all, summary->count, file);
     struct timeline *timeline = timeline_of(summary, &file);
     if (written_s < timeline->oldest.written_s)
         timeline->oldest = file;
@@ -122,6 +128,39 @@ static void append_timeline(const void *node, VISIT visit, void *argument)
     append(summary, &timeline->oldest);
     append(summary, &timeline->newest);
     append(summary, &timeline->highest);
+}
+
+static int by_name(const void *left, const void *right)
+{
+    const struct wal_file *a = left, *b = right;
+
+    return strcmp(a->name, b->name);
+}
+
+/* A file may be there twice, in different compressions. */
+static bool continues(const char *before, const char *name, uint64_t segment_bytes)
+{
+    char next[WAL_NAME_SIZE] = "";
+    uint32_t timeline;
+    uint64_t lsn;
+
+    if (wal_name_parse(before, segment_bytes, &timeline, &lsn))
+        wal_name(timeline, lsn + segment_bytes, segment_bytes, next);
+    return strcmp(name, next) == 0 || strcmp(name, before) == 0;
+}
+
+static void append_ranges(struct summary *summary, uint64_t segment_bytes)
+{
+    struct wal_file *all = summary->all;
+
+    if (summary->count > 1)
+        qsort(all, summary->count, sizeof *all, by_name);
+    for (size_t first = 0, i = 0; i < summary->count; i++) {
+        if (i + 1 < summary->count && continues(all[i].name, all[i + 1].name, segment_bytes))
+            continue;
+        LIST_ADD(summary->arena, summary->reply.ranges, all[first].name, all[i].name);
+        first = i + 1;
+    }
 }
 
 /* --- a program's listing ---------------------------------------------------------------------- */
@@ -238,9 +277,11 @@ enum status archive_list(const struct method_call *call, json_t **ret_result, st
     const struct archive_list_request *request = call->request;
     const struct session_database *database = &call->session->database;
     OWNED_ARENA struct arena *arena = arena_new();
-    __attribute__((cleanup(free_tree))) struct summary summary = {.arena = arena,
-                                                                  .since_s = request->since_s};
+    __attribute__((cleanup(free_tree))) struct summary summary = {
+        .arena = arena, .since_s = request->since_s, .keeps_all = request->segment_bytes.known};
 
+    if (summary.keeps_all && request->segment_bytes.value < WAL_SEGMENT_LEAST)
+        return error_set(err, STATUS_INVALID, "archive.list: segment_bytes is less than 1 MiB");
     archive_learn_secrets(call->session, request->argv.items);
     if (request->argv.count > 0)
         TRY(list_by(call, request->argv.items,
@@ -253,6 +294,7 @@ enum status archive_list(const struct method_call *call, json_t **ret_result, st
     else
         return error_set(err, STATUS_INVALID, "archive.list: argv, store or folder is required");
     twalk_r(summary.timelines, append_timeline, &summary);
+    append_ranges(&summary, (uint64_t) request->segment_bytes.value);
     *ret_result = JSON_FROM(archive_list_reply, &summary.reply);
     return STATUS_OK;
 }

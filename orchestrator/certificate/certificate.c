@@ -54,6 +54,29 @@ static json_t *runs_json(const struct state *state, const struct entries *entrie
                      limitations, "archiver", archiver, "unfinished", state->unfinished, "files");
 }
 
+/* What the archive lacks, or may lack, comes before the other urgent warnings. */
+static void add_archive(struct arena *arena, const struct archive_report *report, json_t *json)
+{
+    const struct values known = {json};
+    const struct texts texts = archive_report_warnings(arena, report);
+    const char *failure = archive_report_failure(arena, report);
+    const char *complete = archive_report_complete(arena, report);
+    json_t *warnings = json_array(), *notes = json_array();
+
+    if (failure != NULL && strcmp(failure, values_text(known, "reason")) != 0)
+        json_array_append_new(warnings, json_lossy_string(failure));
+    EACH (text, texts)
+        json_array_append_new(warnings, json_lossy_string(*text));
+    if (complete != NULL)
+        json_array_append_new(notes, json_lossy_string(complete));
+    json_int_t urgent =
+        values_int(known, "urgent_warnings").value + (json_int_t) json_array_size(warnings);
+    add_distinct(warnings, values_in(known, "warnings"));
+    add_distinct(notes, values_in(known, "notes"));
+    json_object_update_new(json, json_pack("{s:o, s:I, s:o}", "warnings", warnings,
+                                           "urgent_warnings", urgent, "notes", notes));
+}
+
 /* A stress that caused no outage says nothing about the RTO under load. */
 static bool was_nearly_idle(const struct certificate *certificate)
 {
@@ -87,6 +110,7 @@ enum status certificate_create(const struct state *state, const struct profile *
     json_object_update_new(json, verdict_json(arena, entries));
     json_object_update_new(json, runs_json(state, entries));
     json_object_update_new(json, warnings_json(arena, entries, saved->warnings));
+    add_archive(arena, &entries->archive, json);
     json_object_set_new(json, "members", member_rows_json(arena, entries, saved->cluster.nodes));
     if (entries->wal_times != NULL)
         json_object_set_new(json, "wal_times", JSON_FROM(wal_times, entries->wal_times));

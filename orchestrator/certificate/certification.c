@@ -125,6 +125,18 @@ static enum status take_earlier_runs(struct certification *self, struct error *e
     return STATUS_OK;
 }
 
+/* Runs that were set aside have written WAL, too, and may have taken the base backup. */
+static enum status recall_archive(struct certification *self, struct error *err)
+{
+    struct archive_span *span = &self->sequence.archive;
+
+    EACH_KEY (directory, (struct values){self->state.unfinished})
+        archive_span_recall(span, state_path(&self->state, directory));
+    for (size_t i = 0; i < self->entries.count; i++)
+        archive_span_recall(span, self->sequence.parts[i].folder);
+    return archive_report_load(self->arena, span->folder, &span->report, err);
+}
+
 /* ---- new runs ---- */
 
 static void plan_run(struct certification *self, size_t index)
@@ -157,6 +169,7 @@ static enum status dry_run(struct certification *self, size_t index, struct dry_
 
     TRY(runs->prepare(runs->argument, self->sequence.planned[index].scenario, &options, err));
     options.risk_all_data = true; /* a finished run may have had that option */
+    options.backed_up = self->sequence.archive.backed_up;
     options.folder = state_path(&self->state, CERTIFICATE_RUNS "/.preflight");
     mkdir(self->sequence.folder, 0700); /* a failure shows in the next step */
     return engine_dry_run(self->arena, &self->runner, options, self->facts, ret_run, err);
@@ -212,7 +225,9 @@ static enum status run_scenario(struct certification *self, size_t index, struct
 
     TRY(make_way(self, index, err));
     sequence->count = index;
-    TRY(sequence_run_next(sequence, &self->options->runs, err));
+    enum status status = sequence_run_next(sequence, &self->options->runs, err);
+    if (status != STATUS_OK)
+        return status == STATUS_ABORTED ? resumable(status, err) : status;
     TRY(take_run(self, index, err));
     self->not_recovered = part->exit_code == EXIT_NOT_RECOVERED;
     if (part->interrupted || (!entry_is_final(entry) && part->exit_code == EXIT_ABORTED))
@@ -431,6 +446,16 @@ static bool has_failed_run(const struct certification *self)
     return false;
 }
 
+/* A cluster that has not recovered is left alone, and the archive counts as not checked. */
+static enum status check_archive(struct certification *self, struct error *err)
+{
+    if (self->not_recovered)
+        return STATUS_OK;
+    TRY(certificate_withdraw(self->state.directory, err));
+    enum status status = sequence_check_archive(&self->sequence, &self->options->runs, err);
+    return status == STATUS_ABORTED ? resumable(status, err) : status;
+}
+
 /* A failure is certified even if it has left the cluster unable to go on, or changed. */
 static enum status conduct(struct certification *self, struct certificate *ret_certificate,
                            struct error *err)
@@ -443,6 +468,7 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     TRY(upgrade_find_runs(&self->sequence, err));
     TRY(prepare_signer(self, err));
     TRY(take_earlier_runs(self, err));
+    TRY(recall_archive(self, err));
     TRY(examine(self, err));
     self->first_facts = self->facts;
     if (self->state.upgrading)
@@ -450,11 +476,13 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     leave_out(self);
     find_wal_times(self);
     enum status status = run_remaining(self, err);
-    if (status == STATUS_OK && !has_failed_run(self))
-        status = examine(self, err);
-    if (status == STATUS_OK || (status == STATUS_REFUSED && has_failed_run(self)))
-        return issue(self, ret_certificate, err);
-    return status;
+    if (status != STATUS_OK && !(status == STATUS_REFUSED && has_failed_run(self)))
+        return status;
+    TRY(check_archive(self, err));
+    self->entries.archive = self->sequence.archive.report;
+    if (!has_failed_run(self) && !archive_report_fails(&self->entries.archive))
+        TRY(examine(self, err));
+    return issue(self, ret_certificate, err);
 }
 
 /* An earlier process that was killed between two runs may have left it, too. */

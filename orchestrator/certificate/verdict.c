@@ -110,8 +110,10 @@ static const char *title_of(const struct entries *entries, const struct certific
 
 static json_t *part_verdict_json(const struct entries *entries, const struct certificate_part *part)
 {
+    bool has_gap =
+        (part->conditions & TESTS_ARCHIVE) != 0 && archive_report_fails(&entries->archive);
     enum test_verdict verdict =
-        first_failure(entries, part->conditions) != NULL ? TEST_FAIL : TEST_PASS;
+        has_gap || first_failure(entries, part->conditions) != NULL ? TEST_FAIL : TEST_PASS;
 
     return json_pack("{s:s, s:s, s:s, s:o}", "name", part->name, "title", title_of(entries, part),
                      "verdict",
@@ -267,6 +269,9 @@ json_t *verdict_json(struct arena *arena, const struct entries *entries)
     if (first_failure(entries, 0) != NULL || entries->asynchronous != NULL) {
         verdict = CERTIFIED_FAIL;
         reason = why_failed(arena, entries);
+    } else if (archive_report_fails(&entries->archive)) {
+        verdict = CERTIFIED_FAIL;
+        reason = archive_report_failure(arena, &entries->archive);
     } else if (member_rows_error(arena, entries) != NULL) {
         verdict = CERTIFIED_FAIL;
         reason = member_rows_error(arena, entries);

@@ -7,6 +7,7 @@
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/certificate/entry.h"
 #include "orchestrator/certificate/waivers.h"
+#include "orchestrator/profile/archive_report.h"
 
 struct entries {
     size_t count;
@@ -18,6 +19,7 @@ struct entries {
     struct audit_findings findings;    /* of the latest examination */
     const struct wal_times *wal_times; /* or NULL */
     const char *wal_shortfall;         /* of wal_times_shortfall() */
+    struct archive_report archive;     /* over all runs */
     bool wal_rate_is_stated;           /* or was measured under the stated load */
 };
 

@@ -40,6 +40,7 @@ struct restoring {
     const struct run_timeline_end *missed_fork; /* past which it followed the old timeline */
     uint64_t due_lsn;                           /* all before it must have come back */
     int64_t most_ms;                            /* that it may take; 0: any time */
+    bool shares_backup;                         /* it also replays the WAL of earlier runs */
     /* The lowest position that was read by a transaction which began then or later. */
     int64_t from_ns;
     size_t bucket_count;
@@ -312,7 +313,7 @@ static const char *server_failure(const struct restoring *all, const char *damag
     return NULL;
 }
 
-static const char *time_failure(const struct restoring *all)
+static const char *time_excess(const struct restoring *all)
 {
     const struct event_restore *event = all->event;
     struct interval took = interval_around((double) took_ms(event), 0); /* on one node's clock */
@@ -322,6 +323,11 @@ static const char *time_failure(const struct restoring *all)
                             "the restore took %.1f s, limit %.1f s (with " CONDITIONS ")",
                             (double) took_ms(event) / 1000, (double) all->most_ms / 1000);
     return NULL;
+}
+
+static const char *time_failure(const struct restoring *all)
+{
+    return all->shares_backup ? NULL : time_excess(all);
 }
 
 /* The primary had archived every segment that it had completed. */
@@ -340,6 +346,10 @@ static const char *doubt_of(const struct restoring *all, const struct tokens *to
     tokens_holes(tokens, &holes);
     if (holes.count > 0)
         return reasons_text(&holes);
+    if (all->shares_backup && time_excess(all) != NULL)
+        return arena_printf(all->arena,
+                            "%s, but it also replayed earlier runs; run this scenario first",
+                            time_excess(all));
     if (all->expected == 0 || (all->back == 0 && !none_was_waiting(event)))
         return "the archive ends before the first commit of the run";
     if (all->back == 0 && event->unchecked.items != NULL) /* runs up to 1.2 keep their verdict */
@@ -531,8 +541,10 @@ static void conclude_error(const struct run_error *error, struct check_result *r
 }
 
 static void evaluate_restored(struct analysis *analysis, const struct event_restore *event,
-                              struct opt_int max_ms, struct check_result *result)
+                              struct values params, struct check_result *result)
 {
+    const struct event_backup *backup = RECORD_LAST(analysis->record, backup);
+    const char *from = values_text(params, "from");
     const struct run_timeline_end *end = last_of(event);
     struct restoring all = {.record = analysis->record,
                             .arena = analysis->arena,
@@ -540,7 +552,9 @@ static void evaluate_restored(struct analysis *analysis, const struct event_rest
                             .final_timeline = analysis->history.timeline,
                             .end_timeline = end == NULL ? 0 : end->timeline,
                             .end_lsn = end == NULL ? 0 : end->lsn,
-                            .most_ms = max_ms.known ? max_ms.value : 0};
+                            .most_ms = values_int(params, "max").value,
+                            .shares_backup = backup != NULL && backup->reused != NULL &&
+                                             (from == NULL || strcmp(from, "earlier") != 0)};
     const char *problem = find_sets(&all);
 
     EACH (text, event->unchecked)
@@ -575,7 +589,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     else if (event->error != NULL)
         conclude_error(event->error, result);
     else
-        evaluate_restored(analysis, event, values_int(params, "max"), result);
+        evaluate_restored(analysis, event, params, result);
     return STATUS_OK;
 }
 

@@ -11,7 +11,7 @@
 #include "orchestrator/base/hint.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/engine/engine_state.h"
-#include "orchestrator/engine/parts/parts.h"
+#include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/scenario/step_outlook.h"
 #include "orchestrator/scenario/step_possible.h"
 #include "orchestrator/scenario/wal_plan.h"
@@ -80,6 +80,29 @@ static void add_notices(struct arena *arena, struct dry_runner *runner, const st
         add_notice(arena, runner, "affects", stays_down, name);
 }
 
+static void add_backup(struct arena *arena, struct dry_runner *runner, const struct engine *engine)
+{
+    const char *name = engine->options->scenario->name;
+
+    if (engine->preflight.refusals > 0 || !archive_takes_backup(engine))
+        return;
+    if (archive_needs_trial(engine))
+        LIST_ADD(arena, runner->trials, name);
+    else if (runner->backs_up == NULL && runner->trials.count == 0)
+        runner->backs_up = name;
+}
+
+static void report_backups(const struct dry_runner *runner)
+{
+    if (runner->backs_up != NULL)
+        fprintf(stderr, "note: %s will take one base backup, which later scenarios share\n",
+                runner->backs_up);
+    EACH (name, runner->trials)
+        fprintf(stderr, "note: %s will take a full base backup for its trial restore\n", *name);
+    if (runner->backs_up != NULL || runner->trials.count > 0)
+        fputs("  A base backup stays in the archive, and counts toward your retention.\n", stderr);
+}
+
 void dry_runner_report(const struct dry_runner *runner)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -91,6 +114,7 @@ void dry_runner_report(const struct dry_runner *runner)
             fprintf(stderr, "%s %s", name == notice->scenarios.items ? "" : ",", *name);
         fputc('\n', stderr);
     }
+    report_backups(runner);
 }
 
 /* ---- the runner ---- */
@@ -133,8 +157,10 @@ enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
     enum status status = journal_open(folder, NULL, NULL, &engine->journal, err);
     if (status == STATUS_OK)
         status = inspect(arena, engine, facts, ret_run, err);
-    if (status == STATUS_OK)
+    if (status == STATUS_OK) {
         add_notices(arena, runner, engine);
+        add_backup(arena, runner, engine);
+    }
     if (runner->connected == NULL && engine->cluster != NULL)
         runner->connected = engine;
     file_remove_tree(folder);

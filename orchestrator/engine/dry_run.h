@@ -35,6 +35,8 @@ struct dry_runner {
         size_t count;
         struct dry_notice *items;
     } notices;
+    const char *backs_up; /* the scenario that takes the one base backup, or NULL */
+    struct texts trials;  /* the scenarios that take another for their trial restore */
 };
 
 /*
@@ -44,7 +46,7 @@ struct dry_runner {
 MUST_CHECK enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
                                       struct engine_options options, const struct facts *facts,
                                       struct dry_run *ret_run, struct error *err);
-/* Prints each missing need once, with the scenarios that have it. */
+/* Prints each missing need once, with the scenarios that have it, and the base backups. */
 void dry_runner_report(const struct dry_runner *runner);
 /* Returns whether a signal has asked for an end. */
 bool dry_runner_close(struct dry_runner *runner);

@@ -579,8 +579,6 @@ static enum status run_blocked(const struct engine_options *options,
     journal_close(engine->journal);
     engine->journal = NULL;
     int exit_code = engine_report(engine);
-    if (exit_code != EXIT_REFUSED)
-        archive_share_backup(engine, exit_code == EXIT_PASS);
     *ret_result = (struct engine_result){.exit_code = exit_code,
                                          .interrupted = engine->signals > 0,
                                          .unsupported = engine_unsupported(engine, exit_code),

@@ -14,13 +14,6 @@
 
 struct result;
 
-/* A base backup that one run of a sequence leaves to the next. */
-struct shared_backup {
-    char name[128]; /* "": none */
-    uint64_t lsn;   /* of the primary before it was taken */
-    uint32_t timeline;
-};
-
 struct engine_options {
     const struct topology *topology;
     const struct scenario *scenario;
@@ -41,8 +34,8 @@ struct engine_options {
     size_t position, count; /* among several runs, from 1; count 0: a single run */
     bool quiet;             /* no report on stdout: a run among several */
     const char *damage;     /* what a check of an earlier run among several has found, or NULL */
-    struct shared_backup *backup; /* read and updated by the run; may be NULL */
-    int64_t *kept_table_bytes;    /* likewise, of the load; 0: none yet. NULL: the run drops it */
+    bool backed_up;         /* an earlier run among several has taken the one base backup */
+    int64_t *kept_table_bytes; /* of the load, for the next run; 0: none yet. NULL: it is dropped */
     /* Gets the result before the reports are written, and may overrule it. May be NULL. */
     void (*take_result)(void *argument, struct result *result);
     void *argument;

@@ -7,6 +7,7 @@
 
 static struct sequence with_parts(struct sequence sequence)
 {
+    sequence.archive = (struct archive_span){.arena = sequence.arena, .folder = sequence.folder};
     sequence.parts = arena_array(sequence.arena, sequence.wanted + 1, sizeof *sequence.parts);
     for (size_t i = 0; i < sequence.wanted; i++)
         sequence.parts[i] = (struct part){.name = sequence.planned[i].scenario->name,
@@ -72,10 +73,12 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
 
     own.position = sequence->count + 1;
     own.count = sequence->wanted;
-    own.backup = &sequence->backup;
+    own.backed_up = sequence->archive.backed_up;
     own.damage = part_damage(sequence->arena, sequence->parts, sequence->count);
     own.kept_table_bytes = own.certifying ? &sequence->kept_table_bytes : NULL;
     own.delay_ms = planned->delay_ms;
+    if (status == STATUS_OK)
+        status = archive_span_fill(&sequence->archive, &own, err);
     if (status == STATUS_OK)
         status = part_run(sequence->arena, &own, sequence_run_folder(sequence, sequence->count),
                           part, &result, err);
@@ -83,8 +86,19 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
         (planned->scenario->optional || (result.too_risky && !sequence->repeats)))
         status =
             skip_part(sequence->arena, own.strict && !planned->scenario->where_possible, part, err);
-    sequence->count += status == STATUS_OK;
-    return status;
+    if (status != STATUS_OK)
+        return status;
+    sequence->count++;
+    return archive_span_add(&sequence->archive, &own, part->folder, err);
+}
+
+enum status sequence_check_archive(struct sequence *sequence,
+                                   const struct sequence_options *options, struct error *err)
+{
+    struct engine_options own = {0};
+
+    TRY(options->prepare(options->argument, sequence->planned[0].scenario, &own, err));
+    return archive_span_check(&sequence->archive, &own, err);
 }
 
 /* After a refused repeat, the next one would be refused as well. */
@@ -113,7 +127,13 @@ int sequence_worst(const struct sequence *sequence)
         if (part_rank(exit_code) > part_rank(worst))
             worst = exit_code;
     }
-    return worst == EXIT_PASS && (skipped == count || count < wanted) ? EXIT_INCONCLUSIVE : worst;
+    if (part_rank(worst) < part_rank(EXIT_FAIL) && archive_report_fails(&sequence->archive.report))
+        return EXIT_FAIL;
+    if (worst != EXIT_PASS)
+        return worst;
+    if (skipped == count || count < wanted)
+        return EXIT_INCONCLUSIVE;
+    return sequence->archive.report.pending ? EXIT_ABORTED : EXIT_PASS;
 }
 
 int sequence_exit_code_with(int exit_code, const struct error *err)
@@ -134,6 +154,11 @@ const char *sequence_reason(const struct sequence *sequence)
             return arena_printf(sequence->arena, "%s: %s", part->name, part->reason);
         skipped += part->skipped != NULL;
     }
+    const char *gap = archive_report_failure(sequence->arena, &sequence->archive.report);
+    if (gap != NULL)
+        return gap;
+    if (sequence->archive.report.pending && sequence->count == sequence->wanted)
+        return "ended before the archive was checked";
     if (sequence->exit_code == EXIT_PASS)
         return skipped == 0
                    ? "all runs passed"
@@ -193,7 +218,13 @@ static enum status run_all(struct sequence *sequence, const struct sequence_opti
         if (status == STATUS_OK && ends_sequence(sequence, &sequence->parts[sequence->count - 1]))
             break;
     }
-    return status;
+    if (status != STATUS_OK || sequence->count == 0 ||
+        part_ends_all(&sequence->parts[sequence->count - 1]))
+        return status;
+    sequence->exit_code = sequence_worst(sequence);
+    TRY(sequence_record(sequence, err));
+    status = sequence_check_archive(sequence, options, err);
+    return status == STATUS_ABORTED ? STATUS_OK : status; /* the report stays pending */
 }
 
 enum status sequence_run(struct sequence *sequence, const struct sequence_options *options,
@@ -205,7 +236,7 @@ enum status sequence_run(struct sequence *sequence, const struct sequence_option
     enum status status = run_all(sequence, options, err);
 
     sequence->exit_code = sequence_worst(sequence);
-    if (status == STATUS_ABORTED && sequence->count == 0) /* in the preview */
+    if (status == STATUS_ABORTED && part_rank(sequence->exit_code) < part_rank(EXIT_ABORTED))
         sequence->exit_code = EXIT_ABORTED;
     if (status == STATUS_OK)
         return sequence_write_reports(sequence, err);

@@ -12,11 +12,12 @@
 #ifndef ORDEAL_ORCHESTRATOR_PROFILE_SEQUENCE_H
 #define ORDEAL_ORCHESTRATOR_PROFILE_SEQUENCE_H
 
+#include "orchestrator/profile/archive_span.h"
 #include "orchestrator/profile/part.h"
 
 struct sequence {
-    struct shared_backup backup;
-    int64_t kept_table_bytes; /* of the load in a certification, which must drop it; or 0 */
+    struct archive_span archive; /* of a loaded one, only the report */
+    int64_t kept_table_bytes;    /* of the load in a certification, which must drop it; or 0 */
     struct arena *arena;
     const char *name, *title, *folder;  /* title may be NULL */
     bool repeats;                       /* of one scenario; else it is a profile */
@@ -54,6 +55,10 @@ MUST_CHECK enum status sequence_run(struct sequence *sequence,
 /* Does the run `count`, and counts it. */
 MUST_CHECK enum status sequence_run_next(struct sequence *sequence,
                                          const struct sequence_options *options, struct error *err);
+/* After the last run. STATUS_ABORTED after a signal; what it finds is no error. */
+MUST_CHECK enum status sequence_check_archive(struct sequence *sequence,
+                                              const struct sequence_options *options,
+                                              struct error *err);
 /* Every report of a profile or of repeats is written here, and runs.json unless it was loaded. */
 MUST_CHECK enum status sequence_write_reports(const struct sequence *sequence, struct error *err);
 /* Writes runs.json. */
@@ -67,7 +72,7 @@ const char *sequence_last_run(struct arena *arena, const char *folder);
 MUST_CHECK enum status sequence_load(struct arena *arena, const char *folder, bool rewrite,
                                      struct sequence *ret_sequence, struct error *err);
 
-/* The exit code that follows from the runs that are done. */
+/* The exit code that follows from the runs that are done, and from the archive. */
 int sequence_worst(const struct sequence *sequence);
 /* The main reason for the exit code of the whole. */
 const char *sequence_reason(const struct sequence *sequence);

@@ -71,6 +71,9 @@ static void put_cluster(const struct sequence *sequence, const struct totals *to
         page_fact(out, "quorum", totals->quorum);
     if (totals->archiver != NULL)
         page_fact(out, "archiver", totals->archiver);
+    const struct texts lines = archive_report_lines(sequence->arena, &sequence->archive.report);
+    EACH (line, lines)
+        page_fact(out, "archive", *line);
     buffer_puts(out, "</dl>\n");
 }
 

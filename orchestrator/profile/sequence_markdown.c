@@ -63,6 +63,9 @@ static void render(const struct sequence *sequence, struct buffer *out)
     const char *conditions = part_conditions(sequence->arena, sequence->parts, sequence->count);
     if (conditions != NULL)
         markdown_item(out, "longest outage", conditions);
+    const struct texts lines = archive_report_lines(sequence->arena, &sequence->archive.report);
+    EACH (line, lines)
+        markdown_item(out, "archive", *line);
     markdown_item(out, "version",
                   arena_printf(sequence->arena, "Ordeal %s", sequence_version(sequence)));
     if (sequence->repeats)

@@ -135,6 +135,7 @@ static enum status load_recorded(struct sequence *sequence, bool rewrite, struct
     sequence->parts = arena_array(arena, sequence->wanted + 1, sizeof *sequence->parts);
     for (size_t i = 0; i < sequence->wanted; i++)
         TRY(load_run(sequence, &list.runs.items[i], i, rewrite, err));
+    TRY(archive_report_load(arena, sequence->folder, &sequence->archive.report, err));
     int worst = sequence_worst(sequence);
     if (sequence->reason == NULL || part_rank(worst) > part_rank(sequence->exit_code)) {
         if (worst != sequence->exit_code)
@@ -213,6 +214,9 @@ static enum status load_unrecorded(struct sequence *sequence, bool rewrite, stru
         status = evaluate_part(sequence->arena, part, rewrite, err);
         part->name = part->name != NULL ? part->name : "unknown";
     }
+    if (status == STATUS_OK)
+        status =
+            archive_report_load(sequence->arena, sequence->folder, &sequence->archive.report, err);
     sequence->exit_code = sequence_worst(sequence);
     if (sequence->exit_code == EXIT_PASS)
         sequence->reason = "all runs in this directory passed; without runs.json, it is not known "

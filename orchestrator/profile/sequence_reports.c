@@ -58,6 +58,11 @@ static void render_text(const struct sequence *sequence, struct buffer *out)
         buffer_puts(out, "\nlongest outage: ");
         wrap_text(out, terminal_plain(arena_strdup(sequence->arena, conditions)), 2, TEXT_WIDTH);
     }
+    const struct texts lines = archive_report_lines(sequence->arena, &sequence->archive.report);
+    EACH (line, lines) {
+        buffer_puts(out, line == lines.items ? "\narchive: " : "archive: ");
+        wrap_text(out, terminal_plain(arena_strdup(sequence->arena, *line)), 2, TEXT_WIDTH);
+    }
     buffer_printf(out, "\nversion: Ordeal %s\n",
                   terminal_plain(arena_strdup(sequence->arena, sequence_version(sequence))));
     if (sequence->recorded_verdict != NULL)
@@ -86,6 +91,8 @@ static void render_json(const struct sequence *sequence, struct buffer *out)
 
     if (sequence->repeats)
         json_object_update_new(all, spread_json(sequence->arena, sequence->parts, sequence->count));
+    if (sequence->archive.report.schema != NULL)
+        json_object_set_new(all, "archive", JSON_FROM(archive_report, &sequence->archive.report));
     baseline_json(sequence->baseline, all);
     OWNED_MEMORY char *text = json_document(all);
     buffer_puts(out, text == NULL ? "null\n" : text);

@@ -50,7 +50,8 @@ struct progress *progress_new(FILE *stream, const struct progress_options *optio
                                   .live = live,
                                   .color = terminal_has_color(fileno(terminal_unfiltered(stream))),
                                   .heading_due = options->count > 0,
-                                  .steps = json_object()};
+                                  .steps = json_object(),
+                                  .started_ns = clock_boot_ns()};
     if (options->verbose)
         progress->least = EVENT_DETAIL;
     if (options->count > 0)

@@ -331,7 +331,7 @@ static enum status keep_name(struct engine *engine, const struct archiver *archi
         return error_set(err, STATUS_FAILED,
                          "%s reported a successful base backup, but lists no new complete backup",
                          archiver->name);
-    snprintf(archive_of(engine)->shared.name, sizeof archive_of(engine)->shared.name, "%s", name);
+    snprintf(archive_of(engine)->backup, sizeof archive_of(engine)->backup, "%s", name);
     return STATUS_OK;
 }
 
@@ -347,7 +347,6 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
     /* The program may be a wrapper that runs the backup on another host, and shows no progress. */
     const struct job_limits limits =
         engine_job_limits(engine, engine_data_limit_ms(engine, ARCHIVE_STALL_MS), within_ms);
-    struct error unnamed = {0};
 
     archive_announce(engine, "taking a base backup of", node, within_ms);
     enum status status =
@@ -360,27 +359,11 @@ static enum status take_backup(struct engine *engine, const struct archiver *arc
     if (status != STATUS_OK)
         return status;
     *ret_took_ms = reply->took_ms;
-    archive_of(engine)->shared =
-        (struct shared_backup){.lsn = primary->lsn, .timeline = primary->timeline};
     if (restore_has(engine, "from", "own"))
         return keep_name(engine, archiver, *primary, earlier, err);
     if (archive_needs_trial(engine)) /* the trial, and then the cluster, restore the newest */
         TRY(require_no_damage(engine, "", err));
-    if (engine->options->backup != NULL &&
-        keep_name(engine, archiver, *primary, earlier, &unnamed) != STATUS_OK)
-        engine_routine_note(engine, "%s", unnamed.message);
     return STATUS_OK;
-}
-
-/* More WAL than data takes longer to read than a new backup, and the restore may keep all of it. */
-static bool is_recent(const struct engine *engine, const struct ha_member *primary)
-{
-    enum { MIB = 1024 * 1024, WAL_MIB_MIN = 4096 };
-    const struct opt_int spare = archive_of(engine)->spare_mib;
-    int64_t wal_mib = (int64_t) ((primary->lsn - archive_of(engine)->shared.lsn) / MIB);
-
-    return wal_mib <= MAX(engine->preflight.data_mib, WAL_MIB_MIN) &&
-           (!spare.known || wal_mib <= spare.value / 2);
 }
 
 /* It depends on a backup, or may damage the newest one. */
@@ -389,67 +372,61 @@ static bool needs_own_backup(const struct step *step)
     return risk_erases(step) || (step->kind == STEP_FAULT && step->fault->cost == COST_ARCHIVE);
 }
 
-/* A backup that makes a new one needless, or NULL. A timed restore must not replay other runs. */
-static const char *serving_backup(const struct engine *engine, const struct ha_member *primary,
-                                  const json_t *earlier)
+/* Each one stays in the user's archive, and counts toward its retention. */
+bool archive_takes_backup(const struct engine *engine)
 {
-    const char *newest = backup_text(earlier, 1, "name");
+    bool wanted = !restore_has(engine, "from", "earlier");
 
+    if (engine->topology->archive.tool == NULL || !is_asked(engine))
+        return false;
     for (size_t i = 0; i < engine->scenario->step_count; i++)
-        if (needs_own_backup(&engine->scenario->steps[i]))
-            return NULL;
-    if (restore_has(engine, "from", "earlier"))
-        return archive_of(engine)->backup;
-    bool serves = newest != NULL && strcmp(newest, archive_of(engine)->shared.name) == 0 &&
-                  is_recent(engine, primary) && !values_has(params_of(engine, "restore"), "max");
-    return serves ? newest : NULL;
+        wanted |= needs_own_backup(&engine->scenario->steps[i]);
+    return archive_needs_trial(engine) || (wanted && !engine->options->backed_up);
 }
 
-/* The run's tables reach the archive first, as they would at the end of a backup. */
-static bool reuse_backup(struct engine *engine, const struct ha_member *primary, const char *name,
-                         char first[WAL_NAME_SIZE])
+/*
+ * The newest backup leaves the least WAL to replay. The run's tables reach the archive first, as
+ * they would at the end of a backup.
+ */
+static enum status reuse_backup(struct engine *engine, const struct ha_member *primary,
+                                const json_t *earlier, const char **ret_name, struct error *err)
 {
     struct archive_run *archive = archive_of(engine);
+    const char *name =
+        restore_has(engine, "from", "earlier") ? archive->backup : backup_text(earlier, 1, "name");
     char last[WAL_NAME_SIZE];
 
-    if (!archive_switch_segment(engine, primary, last) ||
-        !archive_await(engine, primary, last).complete)
-        return false;
-    if (archive->oldest[0] == '\0') {
-        snprintf(archive->oldest, sizeof archive->oldest, "%s", name);
-        wal_name(archive->shared.timeline, archive->shared.lsn, archive_segment_bytes(primary),
-                 first);
+    if (earlier == NULL)
+        return error_set(err, STATUS_UNREACHABLE, "could not list the earlier base backups");
+    if (name == NULL) {
+        error_set(err, STATUS_NOT_FOUND,
+                  "the base backup of an earlier run is gone or unusable, and there is no other");
+        error_hint(err, "Ordeal takes only one for several runs. Take a base backup.");
+        return STATUS_NOT_FOUND;
     }
+    if (archive_switch_segment(engine, primary, last))
+        archive_await(engine, primary, last);
+    if (restore_has(engine, "from", "own"))
+        snprintf(archive->backup, sizeof archive->backup, "%s", name);
+    if (archive->oldest[0] == '\0') /* with `from: earlier` it is set */
+        snprintf(archive->oldest, sizeof archive->oldest, "%s", name);
     progress_next_is(engine->progress, EVENT_MILESTONE);
     journal_note(engine->journal, "using base backup %s", name);
-    return true;
-}
-
-void archive_share_backup(const struct engine *engine, bool passed)
-{
-    bool no_gap = passed && (names(engine, "archive") || restore_has(engine, "at", "end"));
-
-    if (engine->options->backup != NULL && archive_of(engine) != NULL)
-        *engine->options->backup = no_gap ? archive_of(engine)->shared : (struct shared_backup){0};
+    *ret_name = name;
+    return STATUS_OK;
 }
 
 static enum status back_up(struct engine *engine, const struct archiver *archiver,
                            const struct ha_member *primary, const json_t *earlier,
-                           char first[WAL_NAME_SIZE], struct error *err)
+                           const char first[WAL_NAME_SIZE], struct error *err)
 {
-    const char *node = primary->node->name, *serving = serving_backup(engine, primary, earlier);
-    const char *timeout_s = primary->answer.settings.archive_timeout;
+    const char *node = primary->node->name, *timeout_s = primary->answer.settings.archive_timeout;
     struct event_backup event = {.first = first,
                                  .cluster_backup = archive_of(engine)->earlier.name};
-    enum status status = STATUS_OK;
+    enum status status = archive_takes_backup(engine)
+                             ? take_backup(engine, archiver, primary, earlier, &event.took_ms, err)
+                             : reuse_backup(engine, primary, earlier, &event.reused, err);
 
-    if (serving != NULL && reuse_backup(engine, primary, serving, first))
-        event.reused = serving;
-    else
-        status = take_backup(engine, archiver, primary, earlier, &event.took_ms, err);
-    if (restore_has(engine, "from", "own"))
-        memcpy(archive_of(engine)->backup, archive_of(engine)->shared.name,
-               sizeof archive_of(engine)->backup);
     if (status == STATUS_OK) /* without a backup, the archive is not read at the end */
         memcpy(archive_of(engine)->first, first, WAL_NAME_SIZE);
     if (timeout_s != NULL)
@@ -478,8 +455,6 @@ static enum status ensure_backup(struct engine *engine, struct error *err)
     if (primary == NULL)
         return error_set(err, STATUS_FAILED, "there is no single primary to back up");
     archive_name_at(primary, primary->lsn, first);
-    if (engine->options->backup != NULL)
-        archive_of(engine)->shared = *engine->options->backup;
     if (archiver_require_progress(engine, primary, err) != STATUS_OK ||
         take_earlier(engine, earlier, first, err) != STATUS_OK ||
         back_up(engine, archiver, primary, earlier, first, err) != STATUS_OK)

@@ -32,7 +32,6 @@ struct archive_run {
     char backup[128];              /* the one to restore; "": the latest */
     char oldest[128];              /* of those from before the run that are wanted; "": none is */
     struct cluster_backup earlier; /* for `from: earlier`: only its name and time */
-    struct shared_backup shared;   /* that this run took, or got from the one before it */
     uint64_t stalled_lsn;     /* of the segment at which a wait for the archiver gave up; 0: none */
     const char *stalled_node; /* whose archiver that was; NULL once it has caught up */
     char stalled[WAL_NAME_SIZE];
@@ -50,6 +49,8 @@ struct archive_run *archive_of(const struct engine *engine);
 void archive_check(struct engine *engine, struct facts *facts);
 /* May a step erase the last copy, so that the run relies on the archive? */
 bool archive_needs_trial(const struct engine *engine);
+/* After the preflight: would the run take a base backup? */
+bool archive_takes_backup(const struct engine *engine);
 /* Then it sets ha.restorer, or method.restore_failure. Fails only on an abort. */
 MUST_CHECK enum status archive_try_restore(struct engine *engine, struct error *err);
 void archive_resume_trial(struct engine *engine, const struct record *record);
@@ -63,6 +64,8 @@ const struct topology_node *archive_reader(const struct engine *engine);
 uint64_t archive_segment_bytes(const struct ha_member *primary);
 /* The segment in which the primary has that position. */
 void archive_name_at(const struct ha_member *primary, uint64_t lsn, char name[WAL_NAME_SIZE]);
+/* Whose copy of a segment that ends there counts: the newest timeline that had begun before. */
+uint32_t archive_timeline_at(const struct ha_member *primary, uint64_t end_lsn);
 /* Where the archived WAL ends. The primary was at `lsn` before it reported that backlog. */
 uint64_t archive_archived_lsn(uint64_t lsn, uint64_t segment_bytes,
                               const struct archive_backlog_reply *backlog);

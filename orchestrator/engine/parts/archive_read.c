@@ -163,8 +163,7 @@ static struct values sums_of(struct engine *engine, const struct range *range)
 
 /* ---- two ways to its content ---- */
 
-/* Whose copy of a segment that ends there counts: the newest timeline that had begun before. */
-static uint32_t timeline_at(const struct ha_member *primary, uint64_t end_lsn)
+uint32_t archive_timeline_at(const struct ha_member *primary, uint64_t end_lsn)
 {
     EACH (earlier, primary->server.history)
         if (end_lsn <= earlier->lsn)
@@ -187,9 +186,10 @@ static struct texts names_of(struct arena *arena, const struct range *range, int
     for (uint64_t lsn = first; lsn <= last; lsn += bytes) {
         char name[WAL_NAME_SIZE], end[WAL_NAME_SIZE];
 
-        timeline = timeline_at(primary, lsn + bytes);
+        timeline = archive_timeline_at(primary, lsn + bytes);
         wal_name(timeline, lsn, bytes, name);
-        for (++*files; lsn < last && timeline_at(primary, lsn + 2 * bytes) == timeline; ++*files)
+        for (++*files; lsn < last && archive_timeline_at(primary, lsn + 2 * bytes) == timeline;
+             ++*files)
             lsn += bytes;
         wal_name(timeline, lsn, bytes, end);
         LIST_ADD(arena, names, arena_printf(arena, "%s-%s", name, end));

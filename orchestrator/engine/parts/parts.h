@@ -65,8 +65,6 @@ void archive_check_topology(struct engine *engine);
 void archive_traffic_evaluate(struct injection *injection);
 /* After the recovery, under the load: lets the samplers see how fast a backlog is stored. */
 MUST_CHECK enum status archiver_watch(struct engine *engine, struct error *err);
-/* After the verdict: leaves the base backup to the next run, if this one found no gap after it. */
-void archive_share_backup(const struct engine *engine, bool passed);
 
 extern const struct run_part part_consumers;
 /* In any run: the first of the scenario's checks that needs this part, or NULL. */

@@ -124,6 +124,7 @@ const struct sim_method sim_archive_methods[] = {
     {"archive.restore", .serve = restore},
     {.name = "archive.backlog"},
     {.name = "archive.clean"},
+    {"archive.push", SIM_SERVER, .reply = "{'pushed':[]}"},
     {.name = "archive.wal"},
     {"archive.trial", .serve = try_restore},
     {0},

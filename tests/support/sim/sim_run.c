@@ -114,7 +114,8 @@ static void on_event(void *argument, const json_t *event)
         sim.phase = json_text(copy, "phase", "");
     sim_run.aborted |=
         same(name, "run.interrupted") || same(name, "stop-condition") || same(name, "node.halted");
-    show_event(argument, event);
+    if (show_event != NULL)
+        show_event(argument, event);
 }
 
 WRAPPED(journal_open);

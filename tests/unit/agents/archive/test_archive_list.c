@@ -82,6 +82,47 @@ START_TEST(a_listing_may_be_large)
 }
 END_TEST
 
+/* "FIRST-LAST " for each range. */
+static const char *ranges_by(const char *script, int segment_mib)
+{
+    struct session session = {.run = "r", .node = "c1"};
+    OWNED_JSON json_t *params =
+        json_pack("{s:s, s:i, s:i, s:[s, s, s]}", "run", "r", "since_s", 20, "segment_bytes",
+                  segment_mib << 20, "argv", "sh", "-c", script);
+    OWNED_JSON json_t *result = NULL;
+    const struct method_call call = {
+        .session = &session, .params = params, .deadline_ns = deadline_in_ms(50000)};
+    struct error error = {0};
+    const char *text = "";
+
+    if (direct_call(method_find("archive.list"), call, &result, &error) != STATUS_OK)
+        return arena_strdup(arena, error.message);
+    const struct archive_list_reply *reply = REPLY_OF(arena, archive_list, result);
+    EACH (range, reply->ranges)
+        text = arena_printf(arena, "%s%s-%s ", text, range->first, range->last);
+    return text;
+}
+
+START_TEST(ranges_end_at_each_gap_and_timeline)
+{
+    static const char few[] = "printf 'obj 1 1970-01-01T00:00:01Z %s\\n' " WAL "00FF.lz4 " WAL
+                              "00FF.br 000000010000000100000000 000000010000000100000001.partial "
+                              "000000020000000100000001 00000002.history.lz4 " WAL "00FD";
+    static const char many[] =
+        "awk 'BEGIN { for (i = 99999; i >= 0; i--) if (i != 4096) printf \"obj 1 "
+        "1970-01-01T00:00:01Z 00000001%08X%08X.lz4\\n\", i / 256, i % 256 }'";
+
+    ck_assert_str_eq(ranges_by(few, 16),
+                     WAL "00FD-" WAL "00FD " WAL "00FF-000000010000000100000000 "
+                         "00000002.history-00000002.history "
+                         "000000020000000100000001-000000020000000100000001 ");
+    ck_assert_ptr_nonnull(strstr(ranges_by(few, 1), WAL "00FF-" WAL "00FF "));
+    ck_assert_str_eq(ranges_by(many, 16), WAL "0000-000000010000000F000000FF "
+                                              "000000010000001000000001-00000001000001860000009F ");
+    ck_assert_ptr_nonnull(strstr(ranges_by(few, 0), "less than 1 MiB"));
+}
+END_TEST
+
 START_TEST(timelines_before_the_cluster_are_omitted)
 {
     ck_assert_str_eq(summary_by("seq -f 'obj 1 1970-01-01T00:00:19Z %08.0f.history' 100000;"
@@ -121,5 +162,6 @@ START_TEST(secrets_are_hidden_without_an_archive_in_the_session)
 END_TEST
 
 TEST_MAIN("archive_list", 60, setup, teardown, secrets_are_hidden_without_an_archive_in_the_session,
-          all_ways_agree, a_listing_may_be_large, timelines_before_the_cluster_are_omitted,
-          a_failure_is_not_an_empty_archive, a_file_that_cannot_be_examined_is_not_left_out)
+          ranges_end_at_each_gap_and_timeline, all_ways_agree, a_listing_may_be_large,
+          timelines_before_the_cluster_are_omitted, a_failure_is_not_an_empty_archive,
+          a_file_that_cannot_be_examined_is_not_left_out)

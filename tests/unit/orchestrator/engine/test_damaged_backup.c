@@ -115,12 +115,9 @@ END_TEST
 
 START_TEST(a_damaged_backup_is_not_left_to_the_next_run)
 {
-    static struct shared_backup backup;
-
-    prepare(CHECKS("archive: {}"), "D", 0);
-    sim_run.options.backup = &backup;
-    ASSERT_PASSES();
-    ck_assert_str_eq(backup.name, "");
+    prepare(CHECKS("archive: {}"), "D", 1);
+    sim_run.options.backed_up = true;
+    ASSERT_RUN(EXIT_ABORTED, "the base backup of an earlier run is gone or unusable");
 }
 END_TEST
 

@@ -98,23 +98,44 @@ START_TEST(a_backup_that_expires_during_the_run_is_no_gap)
 }
 END_TEST
 
-START_TEST(only_a_run_that_passes_leaves_its_backup_to_the_next)
+static void prepare_later_run(const char *scenario, int backups)
 {
-    static struct shared_backup backup;
+    sim_prepare(WITH_ARCHIVE, scenario);
+    sim_run.options.backed_up = true;
+    sim.backups = backups;
+}
 
-    sim_prepare(WITH_ARCHIVE, ARCHIVE(""));
-    sim_run.options.backup = &backup;
-    ASSERT_PASSES();
-    ck_assert_str_eq(backup.name, "base_1");
+START_TEST(a_later_run_takes_no_second_backup)
+{
+    static const char *const scenarios[] = {
+        ARCHIVE(""), RESTORE(""), RESTORE("max: 1m"),
+        "method: [{ fault: archive.command, target: primary, with: { kind: fail }, for: 1s }]\n"
+        "checks: { archive: {} }\n"};
 
-    sim_prepare(WITH_ARCHIVE, ARCHIVE(""));
-    sim_run.options.backup = &backup;
-    sim.backups = 1;
-    SIM_RULE(.method = "archive.scan", .status = STATUS_FAILED);
-    ASSERT_RUN(EXIT_INCONCLUSIVE, "using base backup base_1");
-    ASSERT_SAYS("could not read the archive through wal-g");
+    for (size_t i = 0; i < sizeof scenarios / sizeof scenarios[0]; i++) {
+        prepare_later_run(scenarios[i], 2);
+        ASSERT_RUN(EXIT_PASS, "using base backup base_2");
+        ASSERT_SENT(0, "archive.backup", NULL);
+    }
+    prepare_later_run(ARCHIVE(""), 0);
+    ASSERT_RUN(EXIT_ABORTED, "no fault was injected: the base backup of an earlier run is gone");
     ASSERT_SENT(0, "archive.backup", NULL);
-    ck_assert_str_eq(backup.name, "");
+    prepare_later_run("method: [{ fault: node.erase, target: { role: database, mode: all } }]\n"
+                      "checks: { recovery: {} }\n",
+                      1);
+    ASSERT_PASSES();
+    ASSERT_SENT(1, "archive.backup", "{'params':{'full':true}}");
+}
+END_TEST
+
+START_TEST(a_restore_that_replays_earlier_runs_cannot_fail_by_its_time)
+{
+    prepare_later_run(RESTORE("max: 1s"), 1);
+    SIM_RULE(.method = "archive.restore", .reply = "{'recovery_ms':2000}");
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "but it also replayed earlier runs");
+    sim_prepare(WITH_ARCHIVE, RESTORE("max: 1s"));
+    SIM_RULE(.method = "archive.restore", .reply = "{'recovery_ms':2000}");
+    ASSERT_RUN(EXIT_FAIL, "limit 1.0 s");
 }
 END_TEST
 
@@ -178,8 +199,8 @@ TEST_MAIN("archive", 60, NULL, sim_remove,
           what_a_restore_did_not_check_is_a_warning, a_restore_to_a_point_follows_the_failover,
           a_restore_that_overtakes_the_archiver_is_repeated,
           no_fault_is_injected_without_a_base_backup,
-          a_backup_that_expires_during_the_run_is_no_gap,
-          only_a_run_that_passes_leaves_its_backup_to_the_next,
+          a_backup_that_expires_during_the_run_is_no_gap, a_later_run_takes_no_second_backup,
+          a_restore_that_replays_earlier_runs_cannot_fail_by_its_time,
           an_encrypted_archive_is_read_through_the_archiver,
           an_archiver_that_stands_still_is_waited_for_once,
           a_fault_on_the_store_must_hold_up_a_segment)
