@@ -30,6 +30,8 @@ END
 case_promoted() {
     expect 0 "$ordeal" plan volume-erased -t "$topology"
     says 'no room for two copies'
+    expect 4 "$ordeal" inject node.erase --target role=standby,mode=all -t "$topology"
+    says 'has no room to be rebuilt'
     run_expecting 0 promoted volume-erased
     says 'a real loss of n1.s drive would have left a gap'
 }
