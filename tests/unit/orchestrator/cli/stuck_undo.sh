@@ -31,7 +31,8 @@ guardian=$(pgrep -P "$client_job")
 
 # The undo of a stress needs the login that its injection has lacked.
 sed 's/user: postgres/user: nobody/' topology.yaml >no-login.yaml
-ordeal_gives 4 'could not log in to a primary' inject postgres.locks --target app --for 10s -t no-login.yaml
+ordeal_gives 4 'could not log in to a primary' inject postgres.locks --target app --for 10s -t no-login.yaml \
+    --production # without the login, Ordeal cannot read the comment
 ordeal_gives 0 'no fault is active' status "${cluster[@]}"
 
 # Nor could a power driver that does not exist switch a node on again.
