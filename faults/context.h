@@ -32,7 +32,8 @@ struct fault_archive {
 
 /* The WAL of a stopped server whose volume's files are in another directory. */
 struct fault_old_wal {
-    const char *top, *files;
+    const char *top;
+    int files;              /* that directory */
     const char *const *env; /* of that server, up to NULL */
     uint64_t fork_lsn;      /* where the primary's history leaves its own; 0: it does not */
 };
@@ -84,8 +85,9 @@ struct fault_context {
     /* By which inject() tells the guardian that its preparation has advanced. Or NULL. */
     enum status (*advanced)(const void *argument, struct error *err);
     const void *advanced_argument;
-    bool undone;    /* undo() is over, and observe() is asked what is left of the effect */
-    bool copy_kept; /* for prepare(): another member is stopped, and keeps the last copy */
+    bool undone;       /* undo() is over, and observe() is asked what is left of the effect */
+    bool copy_kept;    /* for prepare(): another member is stopped, and keeps the last copy */
+    bool holds_quorum; /* likewise: without this member, no commit is acknowledged */
     /*
      * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down
      * alone, unless an earlier call died in between. An HA manager that can do it is asked to.

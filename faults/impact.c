@@ -72,10 +72,10 @@ void forecast_add(struct forecast *forecast, const char *format, ...)
 
 json_t *forecast_json(const struct forecast *forecast)
 {
-    return json_pack("{s:o, s:i, s:I, s:b, s:b, s:b}", "text", json_lossy_string(forecast->text),
+    return json_pack("{s:o, s:i, s:I, s:b, s:b}", "text", json_lossy_string(forecast->text),
                      "impact", (int) forecast->impact, "preparation_ms",
                      (json_int_t) forecast->preparation_ms, "lacks_swap", forecast->lacks_swap,
-                     "lacks_room", forecast->lacks_room, "risks_oomd", forecast->risks_oomd);
+                     "risks_oomd", forecast->risks_oomd);
 }
 
 struct forecast forecast_from_json(const json_t *json)
@@ -88,7 +88,6 @@ struct forecast forecast_from_json(const json_t *json)
     struct forecast forecast = {.impact = (unsigned) reply->impact,
                                 .preparation_ms = reply->preparation_ms,
                                 .lacks_swap = reply->lacks_swap,
-                                .lacks_room = reply->lacks_room,
                                 .risks_oomd = reply->risks_oomd};
     utf8_print(forecast.text, sizeof forecast.text, "%s", reply->text);
     return forecast;

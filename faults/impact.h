@@ -51,7 +51,6 @@ struct forecast {
     unsigned impact;        /* enum fault_impact, or-ed */
     int64_t preparation_ms; /* by which its injection may take longer */
     bool lacks_swap;        /* it needs swap, and the host has none */
-    bool lacks_room;        /* the member can be rebuilt only when its old data is deleted */
     bool risks_oomd;        /* systemd-oomd may kill PostgreSQL's whole cgroup */
 };
 

@@ -32,19 +32,6 @@ static bool is_complete(const struct session *session, const char *name)
             wal_segment_check(name, content, bytes, &segment, NULL) == STATUS_OK);
 }
 
-/* pgBackRest's asynchronous archiving pushes only the files that are marked .ready. */
-static const char *const *environment_of(struct arena *arena, pid_t postmaster)
-{
-    struct texts variables = {0};
-
-    for (const char *const *variable = process_environment(arena, postmaster);
-         variable != NULL && *variable != NULL; variable++)
-        if (!NAME_MATCHES(*variable, "PGBACKREST_ARCHIVE_ASYNC=*"))
-            LIST_ADD(arena, variables, *variable);
-    LIST_ADD(arena, variables, "PGBACKREST_ARCHIVE_ASYNC=n");
-    return variables.items;
-}
-
 enum status archive_push(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct archive_push_request *request = call->request;
@@ -55,8 +42,9 @@ enum status archive_push(const struct method_call *call, json_t **ret_result, st
     if (postmaster == 0)
         return error_set(err, STATUS_REFUSED, "PostgreSQL is not running on %s",
                          call->session->node);
-    const struct wal_push push = {
-        .stall_ms = INT64_MAX, .env = environment_of(arena, postmaster), .never_overwrites = true};
+    const struct wal_push push = {.stall_ms = INT64_MAX,
+                                  .env = process_environment(arena, postmaster),
+                                  .never_overwrites = true};
     work_begin("archiving WAL", (int64_t) request->names.count, "files");
     EACH (name, request->names) {
         if (!is_complete(call->session, *name))

@@ -99,6 +99,7 @@ static enum status fault_supported(const struct method_call *call, json_t **ret_
 
     TRY(read_candidate(arena, call, request->fault, request->params, "probe", &candidate, err));
     candidate.context.in_advance = request->in_advance;
+    candidate.context.holds_quorum = request->holds_quorum;
     enum permission_use use = candidate.fault->executor == EXECUTE_NODE ? USE_CHANGE : USE_SERVE;
     enum status status = permission_of_run(call->state_folder, call->session, use, err);
     if (status == STATUS_OK)
@@ -187,6 +188,7 @@ static enum status prepare(struct arena *arena, const struct fault_order *order,
     TRY(fault_check_settled(fault, candidate.params, order->hold_ms, err));
     candidate.context.own_session = sampler_session();
     candidate.context.copy_kept = request->copy_kept;
+    candidate.context.holds_quorum = request->holds_quorum;
     TRY(check_candidate(order->call, &candidate, fault->holds ? order->hold_ms : 0, err));
     TRY(fault_call_prepare(fault, &candidate.context, candidate.params, &record, err));
     *ret_json =

@@ -7,6 +7,7 @@
 #include "agents/fault/fault_wal.h"
 
 #include <sys/mount.h>
+#include <unistd.h>
 
 #include "agents/archive/mount_namespace.h"
 #include "agents/postgres/copy/pending_wal.h"
@@ -32,7 +33,7 @@ static enum status save(const struct fault_context *context, const struct fault_
                      .bin = context->database->bin,
                      .owner = owner_of(arena, context->data_directory)}};
     /* An upload that hangs must leave time to keep the files instead. */
-    const struct wal_push push = {.stall_ms = deadline_left_ms(context->deadline_ns) * 2 / 3,
+    const struct wal_push push = {.stall_ms = deadline_left_ms(context->deadline_ns) / 2,
                                   .env = wal->env,
                                   .fork_lsn = wal->fork_lsn,
                                   .never_overwrites = true};
@@ -41,16 +42,25 @@ static enum status save(const struct fault_context *context, const struct fault_
                             err);
 }
 
-enum status fault_wal_save(const struct fault_context *context, const struct fault_old_wal *wal,
-                           struct error *err)
+/* Unlike a descriptor, the working directory moves into the new namespace. */
+static enum status save_mounted(const struct fault_context *context,
+                                const struct fault_old_wal *wal, struct error *err)
 {
     struct mount_namespace outer;
 
-    if (!mount_namespace_enter(&outer))
+    if (fchdir(wal->files) != 0 || !mount_namespace_enter(&outer))
         return error_system(err, "could not create a mount namespace");
-    enum status status = mount(wal->files, wal->top, NULL, MS_BIND, NULL) == 0
+    enum status status = mount(".", wal->top, NULL, MS_BIND, NULL) == 0
                              ? save(context, wal, err)
-                             : error_system(err, "could not mount %s", wal->files);
+                             : error_system(err, "could not mount the old files on %s", wal->top);
     return mount_namespace_leave(&outer) ? status
                                          : error_system(err, "could not leave a mount namespace");
+}
+
+enum status fault_wal_save(const struct fault_context *context, const struct fault_old_wal *wal,
+                           struct error *err)
+{
+    enum status status = save_mounted(context, wal, err);
+
+    return chdir("/") == 0 ? status : error_system(err, "could not leave %s", wal->top);
 }

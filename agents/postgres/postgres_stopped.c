@@ -35,6 +35,8 @@ const char *postgres_stopped_config(struct arena *arena, const struct session *s
     postgres_file_line(arena_printf(arena, "%s/postmaster.opts", data), 1, line, sizeof line);
     const char *at = strstr(line, option);
     if (at == NULL)
+        at = strstr(line, "config-file="); /* as Patroni spells it */
+    if (at == NULL)
         return postgres_file_line(note_path(arena, session), 1, line, sizeof line)
                    ? arena_strdup(arena, line)
                    : NULL;

@@ -127,6 +127,35 @@ static const char *archive_in_use(const struct fault_context *context, const cha
     return file_of_archive(context, top);
 }
 
+/* ---- what the erase itself needs ---- */
+
+static const char *login_file(const struct fault_context *context, const char *top)
+{
+    const struct local_server server = local_server_of(context);
+    const char *const files[] = {server.password_file, server.ssl_root};
+
+    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+        if (files[i] != NULL && path_is_within(path_resolved(context->arena, files[i]), top))
+            return files[i];
+    return NULL;
+}
+
+/* Without that link, a rebuild would not meet the blocked directory. */
+static const char *link_to_data(const struct fault_context *context, dev_t device)
+{
+    const char *data = context->data_directory;
+    struct stat info;
+
+    for (size_t end = 1; data != NULL && data[end - 1] != '\0'; end++) {
+        const char *path = arena_strndup(context->arena, data, end);
+
+        if ((data[end] == '/' || data[end] == '\0') && lstat(path, &info) == 0 &&
+            S_ISLNK(info.st_mode) && info.st_dev == device)
+            return path;
+    }
+    return NULL;
+}
+
 static enum status refuse(const struct disk_mount *mount, const char *what, const char *path,
                           const char *remedy, struct error *err)
 {
@@ -146,6 +175,14 @@ enum status erase_check_others(const struct fault_context *context, const struct
     if (server != NULL)
         return refuse(mount, "files of another running server", server,
                       "Stop that server, or leave this scenario out.", err);
+    const char *login = login_file(context, mount->path);
+    if (login != NULL)
+        return refuse(mount, "a file that the agent needs to log in", login,
+                      "Move it to another volume, and change the topology.", err);
+    const char *link = link_to_data(context, top.st_dev);
+    if (link != NULL)
+        return refuse(mount, "a symbolic link to the data directory", link,
+                      "Use the directory's own path in the topology and the HA manager.", err);
     const char *archive = archive_in_use(context, mount->path);
     if (archive != NULL)
         return refuse(mount, "an archive that is in use", archive,

@@ -63,6 +63,7 @@ struct successor successor_find(const struct fault_context *context, int64_t tim
         int64_t theirs = json_number(answer, "timeline", 0);
         if (answer == NULL)
             found.silent = peer->name;
+        found.answered |= answer != NULL;
         found.promoted |= theirs > timeline;
         if (!json_flag(answer, "primary", false) || theirs < least)
             continue;

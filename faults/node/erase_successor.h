@@ -8,6 +8,7 @@
 struct successor {
     const struct fault_peer *primary; /* NULL: there is none */
     uint64_t fork_lsn;                /* where its history leaves the member's; 0: it does not */
+    bool answered;                    /* some member has */
     bool promoted;                    /* some member is on a later timeline */
     const char *silent;               /* a member that could not be asked, or NULL */
 };

@@ -267,21 +267,17 @@ enum status erased_volume_sync(const struct erased_volume *volume, struct error 
     return syncfs(top) == 0 ? STATUS_OK : error_system(err, "could not flush %s", volume->top);
 }
 
-/* For its archive_command, `files` will stand in for the top of the volume. */
 enum status erased_volume_create(const struct erased_volume *volume, struct error *err)
 {
     const struct fault_context *context = volume->context;
     const char *path = join(volume, volume->top, own_name(volume));
     pid_t server = context->data_directory != NULL ? pg_postmaster(context->data_directory) : 0;
-    struct stat top;
     OPENED(opened);
 
     if (mkdir(path, 0700) != 0)
         return error_system(err, "could not create %s", path);
     TRY(open_all(volume, &opened, err));
-    if (mkdirat(opened.own, FILES, 0700) != 0 || fstat(opened.top, &top) != 0 ||
-        fchownat(opened.own, FILES, top.st_uid, top.st_gid, 0) != 0 ||
-        fchmodat(opened.own, FILES, top.st_mode & MODE_BITS, 0) != 0)
+    if (mkdirat(opened.own, FILES, 0700) != 0)
         return error_system(err, "could not create a directory in %s", path);
     return write_own_file(volume, ENVIRONMENT,
                           server != 0 ? process_environment(context->arena, server) : NULL, err);
@@ -339,12 +335,12 @@ struct merge {
 /* Only a directory that is blocked gets the old one's owner: another may have been put there. */
 static enum status unblock(const struct merge *at, struct error *err)
 {
-    struct stat old, new;
+    struct stat old, now;
 
-    if (fstat(at->from, &old) != 0 || fstat(at->to, &new) != 0)
+    if (fstat(at->from, &old) != 0 || fstat(at->to, &now) != 0)
         return error_system(err, "could not stat %s", at->path);
-    if ((new.st_mode &MODE_BITS) == BLOCKED_MODE && (fchown(at->to, old.st_uid, old.st_gid) != 0 ||
-                                                     fchmod(at->to, old.st_mode & MODE_BITS) != 0))
+    if ((now.st_mode & MODE_BITS) == BLOCKED_MODE && (fchown(at->to, old.st_uid, old.st_gid) != 0 ||
+                                                      fchmod(at->to, old.st_mode & MODE_BITS) != 0))
         return error_system(err, "could not restore the owner of %s", at->path);
     return STATUS_OK;
 }
@@ -401,10 +397,9 @@ enum status erased_volume_unblock(const struct erased_volume *volume, struct err
 
 /* ---- the unarchived WAL ---- */
 
-static const char *const *saved_environment(const struct erased_volume *volume)
+static const char *const *saved_environment(struct arena *arena, int own)
 {
-    struct arena *arena = volume->context->arena;
-    OWNED_FILE FILE *file = fopen(own_file(volume, ENVIRONMENT), "re");
+    OWNED_FILE FILE *file = fdopen(openat(own, ENVIRONMENT, O_RDONLY | O_CLOEXEC), "r");
     OWNED_MEMORY char *variable = NULL;
     struct texts all = {0};
 
@@ -414,13 +409,21 @@ static const char *const *saved_environment(const struct erased_volume *volume)
     return all.items;
 }
 
+/* For the archive_command, `files` stands in for the top of the volume. */
 enum status erased_volume_save_wal(const struct erased_volume *volume, uint64_t fork_lsn,
                                    struct error *err)
 {
-    if (!file_is_absent(own_file(volume, WAL_SAVED)))
+    struct stat top;
+    OPENED(opened);
+
+    TRY(open_all(volume, &opened, err));
+    if (faccessat(opened.own, WAL_SAVED, F_OK, 0) == 0)
         return STATUS_OK;
-    const struct fault_old_wal wal = {volume->top, own_file(volume, FILES),
-                                      saved_environment(volume), fork_lsn};
+    if (fstat(opened.top, &top) != 0 || fchown(opened.files, top.st_uid, top.st_gid) != 0 ||
+        fchmod(opened.files, top.st_mode & MODE_BITS) != 0)
+        return error_system(err, "could not change the owner of %s", own_file(volume, FILES));
+    const struct fault_old_wal wal = {
+        volume->top, opened.files, saved_environment(volume->context->arena, opened.own), fork_lsn};
     KILL_POINT("before-saving-wal");
     TRY(volume->context->save_wal(volume->context, &wal, err));
     KILL_POINT("after-saving-wal");

@@ -17,6 +17,7 @@
  */
 #include <fcntl.h>
 #include <fts.h>
+#include <libgen.h>
 #include <linux/capability.h>
 #include <stdlib.h>
 #include <string.h>
@@ -53,7 +54,7 @@ PARAMS(DISK_PARAM_VOLUME,
 STRUCT(erase, EMBEDDED(member_directories, member, UNDO_NEEDS), REQUIRED(FLAG, rollback),
        REQUIRED(FLAG, streamed, UNDO_NEEDS), OPTIONAL(BITS(32), timeline, UNDO_NEEDS),
        OPTIONAL(FLAG, standby), OPTIONAL(FLAG, copy_kept), OPTIONAL(FLAG, archives_alone),
-       OPTIONAL(INT, inode), OPTIONAL(A(burden), helper, UNDO_NEEDS));
+       OPTIONAL(FLAG, had_room), OPTIONAL(INT, inode), OPTIONAL(A(burden), helper, UNDO_NEEDS));
 
 /* It has either `erase`, or the members of `old`. */
 RECORD(EMBEDDED(disk_mount, mount, UNDO_NEEDS), EMBEDDED(old_file_system, old, UNDO_PART),
@@ -129,24 +130,47 @@ static enum status find_member(const struct fault_context *context, const struct
 }
 
 /* The files also tell while the server does not answer. */
-static enum status find_role(const struct fault_context *context, struct erase *erase,
-                             struct error *err)
+static void read_role(struct arena *arena, const char *data, const char *wal, struct erase *erase)
 {
     enum { TIMELINE_DIGITS = 8 };
-    const char *const *name = entry_names(context->arena, AT_FDCWD, in_data(context, "pg_wal"));
+    const char *const *name = entry_names(arena, AT_FDCWD, wal);
 
-    if (name == NULL)
-        return error_system(err, "could not list %s", in_data(context, "pg_wal"));
-    for (; *name != NULL; name++)
+    for (; name != NULL && *name != NULL; name++)
         if (pg_is_wal_entry(*name) && NAME_MATCHES(*name, "????????????????????????"))
             erase->timeline = (struct opt_int) KNOWN(
                 MAX(erase->timeline.value,
-                    strtoll(arena_strndup(context->arena, *name, TIMELINE_DIGITS), NULL, 16)));
-    erase->standby = !file_is_absent(in_data(context, "standby.signal"));
+                    strtoll(arena_strndup(arena, *name, TIMELINE_DIGITS), NULL, 16)));
+    erase->standby = !file_is_absent(arena_printf(arena, "%s/standby.signal", data));
+}
+
+static enum status find_role(const struct fault_context *context, struct erase *erase,
+                             struct error *err)
+{
+    read_role(context->arena, context->data_directory, in_data(context, "pg_wal"), erase);
+    if (!erase->timeline.known)
+        return error_set(err, STATUS_FAILED, "%s has no WAL segment", in_data(context, "pg_wal"));
     erase->streamed = server_says(context, streams, true);
     erase->archives_alone =
         !erase->standby &&
         server_says(context, "SELECT current_setting('archive_mode') = 'on'", true);
+    return STATUS_OK;
+}
+
+/* Nothing could be unblocked or given back without an answer of the other members. */
+static enum status require_successors(const struct erased_volume *volume, const char *name,
+                                      const struct erase *erase, struct error *err)
+{
+    const struct fault_context *context = volume->context;
+    const struct successor others = successor_find(context, erase->timeline.value, false, false);
+
+    if (!others.answered && others.silent != NULL)
+        return refuse(name, "no other member accepts the superuser's login from this node",
+                      "Start them, or allow that login in their pg_hba.conf.", err);
+    if (context->holds_quorum && !erase->had_room)
+        return refuse(name,
+                      "it has no room for two copies: the old data stays until a commit is "
+                      "acknowledged, and that commit would wait for the rebuild",
+                      "Free space on the volume, or add a standby.", err);
     return STATUS_OK;
 }
 
@@ -160,6 +184,7 @@ static enum status prepare(const struct fault_context *context, const struct fau
     TRY(erase_check_others(context, &record->mount, err));
     record->erase = erase;
     const struct erased_volume volume = volume_of(context, record);
+    erase->had_room = erased_volume_has_room(&volume);
     if (erased_volume_main(&volume) == NULL)
         return STATUS_OK;
     TRY(needs_local_server(context, err));
@@ -169,6 +194,7 @@ static enum status prepare(const struct fault_context *context, const struct fau
     erase->inode = inode_of(erased_volume_main(&volume));
     if (erase->copy_kept)
         return STATUS_OK;
+    TRY(require_successors(&volume, params->volume, erase, err));
     struct burden *helper = arena_alloc(context->arena, sizeof *helper);
     erase->helper = helper;
     return burden_record(context, BURDEN_NODE, helper, err);
@@ -179,25 +205,6 @@ static enum status supported(const struct fault_context *context, const struct f
 {
     TRY(needs_capability(CAP_SYS_ADMIN, "CAP_SYS_ADMIN", err));
     return prepare(context, params, &(struct undo_record){0}, err);
-}
-
-static void forecast(const struct fault_context *context, const struct fault_params *params,
-                     struct forecast *forecast)
-{
-    struct member_directories member = {0};
-    const struct fault_volume *chosen = NULL;
-    struct error ignored = {0}; /* supported() says what is wrong */
-
-    if (disk_choose(context, params->volume, false, &chosen, &ignored) != STATUS_OK)
-        return;
-    const struct erased_volume volume = {context, path_resolved(context->arena, chosen->path),
-                                         &member};
-    forecast->lacks_room =
-        erased_volume_survey(context, volume.top, &member, &ignored) == STATUS_OK &&
-        !erased_volume_has_room(&volume);
-    if (forecast->lacks_room)
-        forecast_add(forecast, "the volume has no room for two copies, so the old data is deleted "
-                               "before the rebuild");
 }
 
 /* ---- the rule ---- */
@@ -232,12 +239,15 @@ static enum status delete_data(const struct erased_volume *volume,
     return erased_volume_delete_data(volume, err);
 }
 
-/* A rebuild may overwrite WAL on another volume. The primary may need it for its first commit. */
-static enum status unblock(const struct erased_volume *volume, const struct successor *successor,
-                           struct error *err)
+/*
+ * A rebuild may overwrite WAL on another volume. The primary may need it for its first commit, so a
+ * volume that had room at the injection never waits for that commit.
+ */
+static enum status unblock(const struct erased_volume *volume, const struct erase *erase,
+                           const struct successor *successor, struct error *err)
 {
     TRY(save_wal(volume, successor, err));
-    if (!erased_volume_has_room(volume))
+    if (!erase->had_room)
         TRY(delete_data(volume, successor, err));
     return erased_volume_unblock(volume, err);
 }
@@ -269,7 +279,7 @@ static int unblock_when_safe(void *argument, struct burden_board *board)
         const struct successor successor = find_successor(&volume, watch->record->erase);
         if (erased_volume_lock(&volume, &lock, &ignored) == STATUS_OK &&
             (!directory_is_blocked(erased_volume_main(&volume)) ||
-             unblock(&volume, &successor, &ignored) == STATUS_OK))
+             unblock(&volume, watch->record->erase, &successor, &ignored) == STATUS_OK))
             return 0;
     }
 }
@@ -303,7 +313,7 @@ static enum status inject(const struct fault_context *context, const struct undo
     if (record->erase->helper != NULL)
         return burden_start(record->erase->helper, "node.erase", unblock_when_safe,
                             &(struct watch){context, record}, context->deadline_ns, err);
-    if (!erased_volume_has_room(&volume))
+    if (!record->erase->had_room)
         TRY(erased_volume_delete_data(&volume, err));
     return erased_volume_unblock(&volume, err);
 }
@@ -341,7 +351,7 @@ static enum status leave_blocked(const struct erased_volume *volume, const struc
 {
     const struct successor successor = find_successor(volume, erase);
 
-    if (unblock(volume, &successor, err) == STATUS_OK)
+    if (unblock(volume, erase, &successor, err) == STATUS_OK)
         return STATUS_OK;
     if (may_roll_back(volume, erase, &successor)) {
         error_clear(err);
@@ -389,6 +399,22 @@ static enum status settle_member(const struct erased_volume *volume, const struc
     return rebuilt ? STATUS_OK : await_rebuild(volume, err);
 }
 
+/* A record of release 1.5 lacks the role, but the files that are set aside have it. */
+static struct erase with_role(const struct erased_volume *volume, struct erase erase)
+{
+    const struct member_directories *member = volume->member;
+
+    if (erase.timeline.known || erased_volume_main(volume) == NULL)
+        return erase;
+    const char *data = member->data != NULL ? erased_volume_path(volume, member->data)
+                                            : volume->context->data_directory;
+    read_role(volume->context->arena, data,
+              member->wal != NULL ? erased_volume_path(volume, member->wal)
+                                  : arena_printf(volume->context->arena, "%s/pg_wal", data),
+              &erase);
+    return erase;
+}
+
 static enum status undo(const struct fault_context *context, const struct undo_record *record,
                         struct error *err)
 {
@@ -404,8 +430,9 @@ static enum status undo(const struct fault_context *context, const struct undo_r
         TRY(burden_end(record->erase->helper, context->deadline_ns, err));
     TRY(end_server_aside(&volume, err));
     KILL_POINT("inside-undo");
+    const struct erase erase = with_role(&volume, *record->erase);
     if (erased_volume_has_member(&volume))
-        TRY(settle_member(&volume, record->erase, err));
+        TRY(settle_member(&volume, &erase, err));
     return erased_volume_put_back(&volume, HOLD_NOTHING, err);
 }
 
@@ -434,11 +461,11 @@ static size_t list_displaced(const struct erased_volume *volume, struct buffer *
 /* The directory with the WAL that could not be archived, or NULL. */
 static const char *kept_wal(const struct fault_context *context)
 {
-    const char *path =
-        in_data(context, arena_printf(context->arena, "../" UNARCHIVED_WAL_PREFIX "%s-%s",
-                                      context->node, context->uid));
+    const char *parent = dirname(arena_strdup(context->arena, context->data_directory));
+    const char *path = arena_printf(context->arena, "%s/" UNARCHIVED_WAL_PREFIX "%s-%s", parent,
+                                    context->node, context->uid);
 
-    return file_is_absent(path) ? NULL : path_resolved(context->arena, path);
+    return file_is_absent(path) ? NULL : path;
 }
 
 static void observe_returned(const struct erased_volume *volume, const struct erase *erase,
@@ -532,7 +559,6 @@ const struct fault fault_node_erase = {
     .tests = {.quick = "rollback=yes", .kill_point = "while-returning"},
     .supported = supported,
     .touches = touches,
-    .forecast = forecast,
     .prepare = prepare,
     .inject = inject,
     .observe = observe,

@@ -3,7 +3,6 @@
 
 #include "orchestrator/audit/rebuild.h"
 #include "orchestrator/scenario/data_risk.h"
-#include "orchestrator/scenario/erase_obstacle.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/plan.h"
 
@@ -69,27 +68,6 @@ void risk_gate_text(const struct facts *facts, const struct scenario *scenario, 
         buffer_printf(text, "cannot     %s: the run is refused\n", why.message);
 }
 
-/* If nobody is promoted, the undo of an erase gives the data back, but not after a promotion. */
-static enum status check_room(const struct facts *facts, const struct step *step,
-                              const struct target_nodes *targets, struct error *err)
-{
-    enum { ASK_MS = 30000 };
-
-    for (size_t i = 0; risk_erases(step) && i < targets->count; i++) {
-        const struct fault_forecast_reply *forecast;
-
-        TRY(CLUSTER_CALL(facts->arena, facts->ha->cluster, targets->nodes[i]->name, fault_forecast,
-                         ASK_MS, &forecast, err, .fault = step->fault->name,
-                         .params = {step->params}));
-        const char *why = forecast->lacks_room ? erase_lacks_quorum(facts->ha, &facts->state,
-                                                                    targets, targets->nodes[i])
-                                               : NULL;
-        if (why != NULL)
-            return error_set(err, STATUS_REFUSED, "%s", why);
-    }
-    return STATUS_OK;
-}
-
 static enum status check_data(struct facts *facts, struct step step,
                               const struct target_nodes *targets, struct buffer *text,
                               struct error *err)
@@ -105,7 +83,6 @@ static enum status check_data(struct facts *facts, struct step step,
                          plan_needs_power(&step) ? "member" : "healthy member");
     if (!risk_takes_copy(&step) || plan_needs_power(&step))
         return STATUS_OK;
-    TRY(check_room(facts, &step, targets, err));
     facts_ask_servers(facts);
     return check_rebuild(
         facts, &(struct scenario){.step_count = 1, .steps = &step, .recovery_ms = INT64_MAX}, text,

@@ -18,6 +18,7 @@
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/cli/single_fault.h"
+#include "orchestrator/scenario/erase_obstacle.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/suggestion.h"
 #include "topologies/archive/archiver.h"
@@ -246,6 +247,7 @@ static enum status check(struct inject *inject, struct error *err)
     for (size_t i = 0; i < single->nodes.count; i++)
         names[i] = single->nodes.nodes[i]->name;
     facts->state = inject->state;
+    inject->single.holds_quorum = erase_stops_commits(&ha, &inject->state, &single->nodes);
     facts_ask_servers(facts);
     if (!invocation_flag(inject->invocation, "production"))
         TRY(production_refuse(facts, err));

@@ -62,6 +62,7 @@ static enum status ask(struct single_fault *single, size_t index, struct error *
         target_without_self(single->params, node), single->hold_ms);
 
     single->on[index].injection = injection;
+    injection->holds_quorum = single->holds_quorum;
     injection_ask(injection, true);
     TRY(injection_await(injection, INJECTION_ASKING, INT64_MAX, err));
     if (injection->state == INJECTION_READY) {

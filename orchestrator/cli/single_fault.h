@@ -20,7 +20,8 @@ struct single_fault {
     const struct fault *fault;
     const json_t *params; /* without the node that loses its power */
     struct target_nodes nodes;
-    int64_t hold_ms; /* 0: it happens at an instant */
+    int64_t hold_ms;   /* 0: it happens at an instant */
+    bool holds_quorum; /* without those nodes, no commit is acknowledged */
 
     /* filled */
     struct injector injector;

@@ -111,7 +111,9 @@ void injection_ask(struct injection *injection, bool policy)
 
     assert(injection->state == INJECTION_ASKING);
     if (!policy) {
-        post(injection, REQUEST_OF(fault_supported, .fault = plan.fault, .params = plan.params),
+        post(injection,
+             REQUEST_OF(fault_supported, .fault = plan.fault, .params = plan.params,
+                        .holds_quorum = injection->holds_quorum),
              ASK_MS, on_supported);
         return;
     }
@@ -163,6 +165,7 @@ void injection_send(struct injection *injection, int64_t at_ns, int64_t preparat
                     .fault = injection->fault->name, .params = {injection->params},
                     .hold_ms = KNOWN(injection->hold_ms + injection->extra_ms),
                     .at_ns = {at_ns + offset_ns, timed}, .copy_kept = injection->copy_kept,
+                    .holds_quorum = injection->holds_quorum,
                     .timeout_ms = {timeout_ms, preparation_ms > 0},
                     .stall_ms = {INJECT_MS, injection->fault->reports_progress}),
          timeout_ms, on_injected);

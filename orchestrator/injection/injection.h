@@ -35,8 +35,8 @@ struct injection {
     const struct topology_node *agent; /* that executes it, and on whose clock its times are */
     json_t *params;
     int64_t hold_ms;
-    int64_t extra_ms; /* its agent lets it stay so much longer */
-    bool copy_kept;   /* as in the request fault.inject */
+    int64_t extra_ms;             /* its agent lets it stay so much longer */
+    bool copy_kept, holds_quorum; /* as in the request fault.inject */
     /* Called after each transition; may be NULL. */
     void (*changed)(struct injection *injection, enum injection_event event);
 

@@ -26,20 +26,12 @@ const char *erase_lacks_successor(const struct ha *ha, const struct ha_state *st
                               state->primary->name, why);
 }
 
-const char *erase_lacks_quorum(const struct ha *ha, const struct ha_state *state,
-                               const struct target_nodes *lost, const struct topology_node *node)
+bool erase_stops_commits(const struct ha *ha, const struct ha_state *state,
+                         const struct target_nodes *lost)
 {
     struct active_fault *faults = arena_array(state->arena, lost->count, sizeof *faults);
 
     for (size_t i = 0; i < lost->count; i++)
         faults[i] = (struct active_fault){lost->nodes[i], IMPACT_SERVER | IMPACT_DATA, NULL};
-    const struct blast_radius radius =
-        blast_radius_of(state->arena, ha, state, faults, lost->count);
-    if (radius.writes != BLAST_STOP)
-        return NULL;
-    return arena_printf(state->arena,
-                        "%s has no room to be rebuilt beside its old data, which stays until a "
-                        "commit is acknowledged without it; but %s. Free space on its volume, or "
-                        "add a standby",
-                        node->name, radius.reason);
+    return blast_radius_of(state->arena, ha, state, faults, lost->count).writes == BLAST_STOP;
 }

@@ -12,8 +12,9 @@
 /* Why no member could take the primary's place, or NULL. The driver has begun. */
 const char *erase_lacks_successor(const struct ha *ha, const struct ha_state *state,
                                   const struct target_nodes *lost);
-/* Of a node without room for two copies: why that commit would need its rebuild, or NULL. */
-const char *erase_lacks_quorum(const struct ha *ha, const struct ha_state *state,
-                               const struct target_nodes *lost, const struct topology_node *node);
+/* Would that commit wait for one of them? A member can then be erased only with room for two
+ * copies. */
+bool erase_stops_commits(const struct ha *ha, const struct ha_state *state,
+                         const struct target_nodes *lost);
 
 #endif

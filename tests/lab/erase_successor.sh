@@ -22,16 +22,14 @@ workload: { clients: 2, rate: 50/s }
 baseline: { for: 5s }
 method:
 $(printf '  - { %s }\n' "$@" 'fault: node.erase, target: { role: primary }, at: 8s')
-recovery: { timeout: 40s, settle: 1s }
+recovery: { timeout: 60s, settle: 1s }
 checks: { durability: {}, recovery: {} }
 END
 }
 
 case_promoted() {
-    expect 0 "$ordeal" plan volume-erased -t "$topology"
-    says 'no room for two copies'
     expect 4 "$ordeal" inject node.erase --target role=standby,mode=all -t "$topology"
-    says 'has no room to be rebuilt'
+    says 'no room for two copies'
     run_expecting 0 promoted volume-erased
     says 'a real loss of n1.s drive would have left a gap'
 }
@@ -43,7 +41,7 @@ case_not_promoted() {
     scenario 'pause: 1s'
     "$ordeal" run "$work/erase.yaml" -t "$topology" -o "$work/stuck" >"$work/out" 2>"$work/err" &
     until_ok 120 grep -q '"phase": *"baseline"' "$work/stuck/journal.ndjson"
-    configure maximum_lag_on_failover=-1
+    configure maximum_lag_on_failover=-1000000000 # every standby lags by more
     until_ok 120 grep -q '"fault.undone"' "$work/stuck/journal.ndjson"
     configure maximum_lag_on_failover=null
     code=0

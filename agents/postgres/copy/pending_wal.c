@@ -47,7 +47,10 @@ static const char *command_for(struct arena *arena, const struct session *sessio
     return postgres_stopped_setting(arena, session, "archive_command", deadline_ns);
 }
 
-/* pgBackRest never overwrites a segment, and WAL-G does unless it is told not to. */
+/*
+ * pgBackRest never overwrites a segment, and WAL-G does unless it is told not to. In the
+ * background, both would push all files that are marked .ready, and no other.
+ */
 static enum status run_command(const struct session *session, struct wal_push push,
                                const char *command, int64_t deadline_ns, struct error *err)
 {
@@ -57,8 +60,11 @@ static enum status run_command(const struct session *session, struct wal_push pu
         "sh", "-c", "cd \"$1\" && eval \"$2\"", "sh", postgres_inner_data(session), command, NULL};
     struct texts env = {0};
 
-    if (push.never_overwrites)
+    if (push.never_overwrites) {
         LIST_ADD(arena, env, "WALG_PREVENT_WAL_OVERWRITE=true");
+        LIST_ADD(arena, env, "WALG_UPLOAD_CONCURRENCY=1");
+        LIST_ADD(arena, env, "PGBACKREST_ARCHIVE_ASYNC=n");
+    }
     for (const char *const *variable = push.env; variable != NULL && *variable != NULL; variable++)
         LIST_ADD(arena, env, *variable);
     LIST_ADD(arena, env, NULL);
@@ -259,6 +265,9 @@ enum status pending_wal_save(struct arena *arena, const struct session *session,
         result.archived++;
         result.left--;
         work_reached(result.archived);
+        /* An upload that is cut short may leave a part of the file, which would stay. */
+        if (push.never_overwrites && deadline_left_ms(deadline_ns) < push.stall_ms)
+            deadline_ns = 0;
     }
     if (result.left > 0 && deadline_passed(deadline_ns))
         return error_set(err, STATUS_EXISTS, "timed out with %d unarchived WAL files in %s",

@@ -127,13 +127,15 @@ static enum status fetch(const struct method_call *call, const struct data_layou
     return replace_finish(session, err);
 }
 
-/* An earlier erase of the primary waits for a promotion, for which no member is left. */
+/* An earlier erase of this member waits for a primary, but none is left. */
 static enum status unblock(const struct session *session, struct error *err)
 {
-    const char *data = session->database.data;
+    OWNED_FD int fd = open(session->database.data, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    struct stat info;
 
-    if (directory_is_blocked(data) && fchmodat(AT_FDCWD, data, 0700, AT_SYMLINK_NOFOLLOW) != 0)
-        return error_system(err, "could not change the mode of %s", data);
+    if (fd >= 0 && fstat(fd, &info) == 0 && info.st_mode == (S_IFDIR | BLOCKED_MODE) &&
+        fchmod(fd, 0700) != 0)
+        return error_system(err, "could not change the mode of %s", session->database.data);
     return STATUS_OK;
 }
 

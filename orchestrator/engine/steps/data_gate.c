@@ -16,7 +16,6 @@
 #include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/erase_obstacle.h"
 #include "orchestrator/scenario/plan.h"
-#include "orchestrator/scenario/step_outlook.h"
 
 static bool may_have_acted(const struct injection *injection)
 {
@@ -212,8 +211,9 @@ static const struct ha_member *member_to_keep(const struct step_run *run,
 
 /* ---- the answer ---- */
 
-static const char *erase_obstacle(const struct step_run *run, const struct target_nodes *targets,
-                                  const struct ha_state *state)
+static struct gate_answer answer_erase(const struct step_run *run,
+                                       const struct target_nodes *targets,
+                                       const struct ha_state *state)
 {
     const struct engine *engine = run->engine;
     struct target_nodes lost = {
@@ -224,10 +224,9 @@ static const char *erase_obstacle(const struct step_run *run, const struct targe
         if (target_includes(targets, member->node) || is_being_erased(run, member->node))
             lost.nodes[lost.count++] = member->node;
     const char *why = erase_lacks_successor(&engine->ha, state, &lost);
-    for (size_t i = 0; why == NULL && i < targets->count; i++)
-        if (outlook_on(run->step, engine->topology, targets->nodes[i])->lacks_room)
-            why = erase_lacks_quorum(&engine->ha, state, &lost, targets->nodes[i]);
-    return why != NULL ? arena_strdup(engine->arena, why) : NULL;
+    if (why != NULL)
+        return (struct gate_answer){.reason = arena_strdup(engine->arena, why), .unproven = true};
+    return (struct gate_answer){.holds_quorum = erase_stops_commits(&engine->ha, state, &lost)};
 }
 
 /* What rules the step out, whatever the proofs say. */
@@ -264,6 +263,6 @@ struct gate_answer data_gate_ask(const struct step_run *run, const struct target
             .unproven = true};
     const struct ha_member *keep = member_to_keep(run, targets, state, takes_last);
     if (risk_erases(run->step) && keep == NULL && last_copy_holder(engine) == NULL)
-        reason = erase_obstacle(run, targets, state);
-    return (struct gate_answer){.reason = reason, .unproven = reason != NULL, .keep = keep};
+        return answer_erase(run, targets, state);
+    return (struct gate_answer){.keep = keep};
 }

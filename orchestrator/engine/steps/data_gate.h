@@ -8,6 +8,7 @@
 struct gate_answer {
     const char *reason; /* NULL: the fault may be injected */
     bool unproven;      /* a proof is missing, so the run cannot pass; else an ordinary skip */
+    bool holds_quorum;  /* of an erase: no commit is acknowledged without its targets */
     const struct ha_member *keep; /* the target to stop instead of erasing it, or NULL */
 };
 

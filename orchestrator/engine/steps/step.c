@@ -472,6 +472,7 @@ static void inject_if_safe(struct step_run *run, const struct target_nodes *node
     const struct gate_answer answer = data_gate_ask(run, nodes, scope->state);
 
     if (answer.reason == NULL) {
+        run->holds_quorum = answer.holds_quorum;
         if (answer.keep != NULL)
             last_copy_choose(run, answer.keep, scope->state);
         inject_all(run, nodes, params, scope);

@@ -39,6 +39,7 @@ struct step_run {
     struct flap_run *flap;         /* likewise of a fault that flaps */
     /* The target that it stops instead of erasing it, as the survey saw that; or NULL. */
     struct last_copy *last_copy;
+    bool holds_quorum; /* as the data gate has answered */
 
     /* On a game day: */
     bool withheld, declined;   /* it waits for the operator; who said skip */

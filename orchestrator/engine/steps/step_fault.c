@@ -386,6 +386,7 @@ struct injection *injection_start(struct step_run *run, const struct topology_no
     injection->run = run;
     injection->deferred = last_copy_is_on(run, node);
     injection->copy_kept = run->last_copy != NULL || last_copy_holder(engine) != NULL;
+    injection->holds_quorum = run->holds_quorum;
     if (values_has((struct values){params}, "rollback")) /* the recovery waits for a rebuild */
         json_object_set_new(params, "rollback", json_false());
     injection->extra_ms = run->step->outage_refused ? 0 : run->step->outage_ms;

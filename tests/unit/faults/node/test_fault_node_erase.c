@@ -296,10 +296,9 @@ END_TEST
 
 START_TEST(a_server_that_could_not_be_asked_must_stream_again)
 {
-    database.superuser.user = "nobody";
+    pg_ctl(DATA, "-o '-h 127.0.0.9 -k /tmp' restart");
     OWNED_JSON json_t *record = drive_prepare(fault, &context, "{}");
 
-    database.superuser.user = "postgres";
     drive_inject(fault, &context, record);
     await_unblocked();
     copy_from_primary();
@@ -342,9 +341,9 @@ START_TEST(a_member_that_does_not_answer_may_have_been_promoted)
     struct error err = {0};
 
     make_member_primary();
-    pg_ctl(primary.data, "stop");
     OWNED_JSON json_t *record = begin_erase("{}");
 
+    pg_ctl(primary.data, "stop");
     ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_CONFLICT);
     ck_assert_msg(strstr(err.message, "n1 does not answer") != NULL, "%s", err.message);
     expect_blocked_with_data();
@@ -441,6 +440,77 @@ START_TEST(a_volume_without_the_members_data_only_has_its_files_set_aside)
 }
 END_TEST
 
+START_TEST(an_erase_that_could_never_be_finished_is_refused)
+{
+    context.holds_quorum = true;
+    json_decref(drive_prepare(fault, &context, "{}"));
+    fill_volume();
+    drive_expect_unsupported(fault, &context, "{}", "no room for two copies");
+    context.holds_quorum = false;
+    must_shell("ln -s 15 " TOP "/current");
+    context.data_directory = TOP "/current/main";
+    drive_expect_unsupported(fault, &context, "{}", "a symbolic link to the data directory");
+    context.data_directory = DATA;
+    database.superuser.password_file = TOP "/home/notes";
+    drive_expect_unsupported(fault, &context, "{}", "needs to log in");
+    database.superuser.password_file = NULL;
+    pg_ctl(primary.data, "stop");
+    drive_expect_unsupported(fault, &context, "{}", "no other member accepts");
+}
+END_TEST
+
+/* That release left neither empty directories nor the server's environment. */
+static json_t *erase_as_release_1_5(void)
+{
+    static const char *const added[] = {"timeline", "standby", "copy_kept", "archives_alone",
+                                        "had_room", "inode",   "helper"};
+    json_t *record = drive_prepare(fault, &context, "{'rollback': true}");
+
+    for (size_t i = 0; i < sizeof added / sizeof added[0]; i++)
+        json_object_del(json_object_get(record, "erase"), added[i]);
+    pg_ctl(DATA, "-m immediate stop");
+    must_shell("cd " TOP " && all=$(ls -A) && install -d -m 700 ordeal-aside.test-erase " ASIDE
+               " && mv $all " ASIDE);
+    return record;
+}
+
+START_TEST(a_primary_that_release_1_5_has_erased_gets_its_data_back)
+{
+    make_member_primary();
+    OWNED_JSON json_t *record = erase_as_release_1_5();
+
+    expect_all_back(record);
+    must_shell("test -d " DATA "/base/1");
+}
+END_TEST
+
+START_TEST(the_wal_of_a_primary_that_release_1_5_has_erased_is_saved)
+{
+    make_member_primary();
+    fall_behind();
+    OWNED_JSON json_t *record = erase_as_release_1_5();
+
+    pg_ctl(primary.data, "promote");
+    expect_waiting(record);
+    must_shell("test -s " TOP "/15/unarchived-wal-n2-test-erase/$(tail -n 1 /tmp/early)");
+}
+END_TEST
+
+START_TEST(a_configuration_outside_the_data_directory_is_found)
+{
+    make_member_primary();
+    must_shell("mv " DATA "/postgresql.conf " TOP "/15 && STORE=/tmp/archive " AS_POSTGRES
+               "%s -s -D " DATA " -l /tmp/server.log -o '-h 127.0.0.1 -k /tmp -c archive_mode=on "
+               "--config-file=" TOP "/15/postgresql.conf' restart",
+               test_postgres_program("pg_ctl"));
+    fall_behind();
+    OWNED_JSON json_t *record = erase_and_promote("touch /tmp/open");
+
+    must_shell("test -s /tmp/archive/$(tail -n 1 /tmp/early)");
+    expect_waiting(record);
+}
+END_TEST
+
 START_TEST(another_running_server_is_refused_even_for_a_tablespace)
 {
     must_shell("install -d -o postgres " TOP "/theirs && " ON_PRIMARY
@@ -518,6 +588,10 @@ int main(void)
         no_archived_file_is_overwritten_and_the_rest_is_kept,
         no_file_returns_into_a_link_or_a_directory_of_another_user,
         a_volume_without_the_members_data_only_has_its_files_set_aside,
+        an_erase_that_could_never_be_finished_is_refused,
+        a_primary_that_release_1_5_has_erased_gets_its_data_back,
+        the_wal_of_a_primary_that_release_1_5_has_erased_is_saved,
+        a_configuration_outside_the_data_directory_is_found,
         another_running_server_is_refused_even_for_a_tablespace,
         an_archive_is_refused_only_while_it_is_in_use,
         a_layout_that_could_not_be_set_aside_or_rebuilt_is_refused,

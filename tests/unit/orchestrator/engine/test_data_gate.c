@@ -165,21 +165,15 @@ START_TEST(the_primary_is_erased_only_if_a_standby_could_be_promoted)
 }
 END_TEST
 
-START_TEST(no_member_without_room_is_erased_if_commits_would_wait_for_its_rebuild)
+START_TEST(the_agent_learns_if_commits_would_wait_for_the_rebuild)
 {
-    static const struct {
-        const char *scenario, *forecast;
-        int erased;
-    } cases[] = {{METHOD_OF(ERASE("[n2, n3]")), "{'lacks_room':true}", 0},
-                 {METHOD_OF(ERASE("[n2, n3]")), "{'lacks_room':false}", 2},
-                 {METHOD_OF(ERASE("n1")), "{'lacks_room':true}", 1}};
+    static const char *const scenarios[] = {METHOD_OF(ERASE("n1")), METHOD_OF(ERASE("[n2, n3]"))};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        sim_prepare("", cases[i].scenario);
-        SIM_RULE(.method = "fault.forecast", .reply = cases[i].forecast);
+    for (int both = 0; both <= 1; both++) {
+        sim_prepare("", scenarios[both]);
         sim_execute();
-        ck_assert_int_eq(injections_of("node.erase"), cases[i].erased);
-        ck_assert(sim_says("has no room to be rebuilt") == (cases[i].erased == 0));
+        ASSERT_SENT(2 * both, "fault.supported", "{'params':{'holds_quorum':true}}");
+        ASSERT_SENT(2 * both, "fault.inject", "{'params':{'holds_quorum':true}}");
         ASSERT_SENT(0, "fault.inject", "{'params':{'copy_kept':true}}");
     }
 }
@@ -526,7 +520,7 @@ TEST_MAIN("data gate", 120, NULL, sim_remove, an_interrupted_trial_is_removed,
           members_that_are_erased_one_by_one_count_together, damage_to_the_archive_voids_the_trial,
           only_a_disk_fault_needs_another_healthy_member,
           the_primary_is_erased_only_if_a_standby_could_be_promoted,
-          no_member_without_room_is_erased_if_commits_would_wait_for_its_rebuild,
+          the_agent_learns_if_commits_would_wait_for_the_rebuild,
           an_action_waits_until_the_erased_member_may_be_rebuilt,
           a_member_that_got_its_data_back_is_no_pass, each_period_of_a_flap_passes_the_gate,
           all_members_lose_power_only_after_one_has_kept_its_data,
