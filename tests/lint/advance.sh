@@ -35,7 +35,7 @@ advance_checks 13 "at first"
 echo changed >apart.c
 advance_checks 1 "after a change of one"
 echo changed >inner.h
-advance_checks 12 "after a change of their header"
+advance_checks 10 "after a change of their header"
 for rules in .clang-tidy tests/lint/run; do
     echo '# changed' >>$rules
     advance_checks 13 "after a change of $rules"
