@@ -46,9 +46,10 @@ static void on_event(void *argument, const char *event, const char *node, json_t
 /* Only the user can choose between the kept data and a restore. */
 static bool needs_start_from(const struct record *record, const struct ha_state *state)
 {
-    EACH (cause, RECORD_LAST(record, run_end)->unclean)
-        if (cause->kept)
-            return true;
+    RECORD_EACH (record, run_end, end)
+        EACH (cause, end->unclean)
+            if (cause->kept)
+                return true;
     return ha_kept_member(state) != NULL;
 }
 
@@ -94,7 +95,7 @@ static int64_t limit_ms(const struct repair_run *self, const struct ha_state *st
 }
 
 static enum status repair(struct repair_run *self, const struct ha_state *state,
-                          int64_t deadline_ns, struct error *err)
+                          const json_t *memory, int64_t deadline_ns, struct error *err)
 {
     const struct ha_driver *driver = self->ha.driver;
     OWNED_JSON json_t *later = NULL;
@@ -103,9 +104,7 @@ static enum status repair(struct repair_run *self, const struct ha_state *state,
         TRY(require_unused(self->record, state, &state->members[i], err));
     if (access(self->memory_file, F_OK) == 0)
         TRY(json_read_file(self->memory_file, &later, err));
-    TRY(driver->resume(
-        &self->ha, later != NULL ? later : RECORD_LAST(self->record, ha_memory)->head.source.json,
-        err));
+    TRY(driver->resume(&self->ha, later != NULL ? later : memory, err));
     enum status status = driver->recover(&self->ha, deadline_ns, err);
     driver->end(&self->ha);
     return status;
@@ -142,10 +141,11 @@ static enum status bring_back(struct repair_run *self, struct error *err)
     if (!ha_healthy(&state, &why)) {
         OWNED_WAIT struct ha_wait *wait = ha_wait_begin(&self->ha, HA_STALL_MS);
         int64_t deadline_ns = deadline_in_ms(limit_ms(self, &state));
-        bool acts = driver->resume != NULL && RECORD_LAST(self->record, ha_memory) != NULL;
+        const struct event_ha_memory *memory = RECORD_LAST(self->record, ha_memory);
+        bool acts = driver->resume != NULL && memory != NULL;
 
         printf("%s; %s the members\n", why.message, acts ? "repairing" : "waiting for");
-        TRY(acts ? repair(self, &state, deadline_ns, err)
+        TRY(acts ? repair(self, &state, memory->head.source.json, deadline_ns, err)
                  : await_health(&self->ha, deadline_ns, err));
         printf("all members are healthy again\n");
     }
