@@ -28,7 +28,8 @@
     "postgres -F -h 127.0.0.1 -k /tmp -c logging_collector=on -c log_destination=csvlog -c "       \
     "log_directory=/volume/pg_log 2>/dev/null"
 
-static const struct fault_peer peer = {"n1", "127.0.0.1", "n1", false};
+static const struct fault_peer peer = {
+    .name = "n1", .address = "127.0.0.1", .application_name = "n1"};
 static struct arena *arena;
 static struct test_container box;
 static struct session session;
