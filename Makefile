@@ -52,7 +52,7 @@ HARDENING = -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTIO
 	$(if $(SAN)$(filter -O0,$(OPTIMISE)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
 # Flags from the command line or the environment come before these, and do not replace them.
 override CPPFLAGS += -I. -D_GNU_SOURCE
-override CFLAGS += -std=gnu2x -g $(OPTIMISE) $(WARNINGS) $(HARDENING) $(if $(filter 1,$(WERROR)),-Werror) \
+override CFLAGS += -std=gnu23 -g $(OPTIMISE) $(WARNINGS) $(HARDENING) $(if $(filter 1,$(WERROR)),-Werror) \
 	$(if $(SAN),-fsanitize=$(SAN) -fno-omit-frame-pointer)
 override LDFLAGS += -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) \
 	$(if $(COVERAGE),--coverage -Wl$(comma)--wrap=_exit)

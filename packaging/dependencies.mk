@@ -8,7 +8,7 @@
 # make exporters      install Prometheus and its exporters for the tests of the alerting rules; requires Go
 
 # Everything that comes from outside, in one place: packages of Debian 12 and later, by name.
-# No name has a version, so each host gets those of its own release.
+# Only LLVM is named with its version; of the others, each host gets those of its own release.
 DEBIAN_RELEASE := $(shell sed -n 's/^VERSION_CODENAME=//p' /etc/os-release 2>/dev/null)
 PACKAGES_LIBRARIES := libpq5 libjansson4 libyaml-0-2 libcurl4 liblz4-1 libzstd1 libbrotli1 zlib1g libssh2-1 \
 	libnetfilter-queue1 libmnl0
@@ -37,7 +37,7 @@ PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_DEB := debhelper
 PACKAGES_LINTIAN := lintian
 PACKAGES_ARM64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
-PACKAGES_LINT := git python3-venv clang-tidy cppcheck universal-ctags python3-clang shellcheck pyflakes3
+PACKAGES_LINT := git clang-22 clang-format-22 clang-tidy-22 python3-clang-22 universal-ctags shellcheck pyflakes3
 FUZZ_CLANG := clang
 PACKAGES_FUZZ := $(FUZZ_CLANG) libclang-rt-dev llvm python3 brotli lz4 xz-utils zstd
 
@@ -67,10 +67,6 @@ OLDEST_TOOLS := gcc_impl_linux-64=11 sysroot_linux-64=$(OLDEST_GLIBC) openssl=3.
 OLDEST_RELEASE := bullseye
 # A tarball that is built on this release runs with OLDEST_GLIBC.
 PORTABLE_RELEASE := bookworm
-
-# Each major version of clang-format lays code out differently, so all hosts take this one from PyPI.
-CLANG_FORMAT := clang-format==14.0.6
-CLANG_FORMAT_FOLDER := /var/cache/ordeal/clang-format
 
 # The linter of .github/workflows, from conda-forge.
 ACTIONLINT := actionlint

@@ -129,8 +129,6 @@ selected-programs: $(PROGRAMS) $(patsubst %.c,$(BUILD)/%,$(filter %.c,$(SELECTED
 
 # ---- suites ----
 
-INSTALL_FORMATTER := scripts/install-venv $(CLANG_FORMAT_FOLDER) '$(CLANG_FORMAT)'
-
 # Builds and runs the tests that SELECTION and T choose.
 define run_tests
 @since=$$(date +%s); \
@@ -158,7 +156,6 @@ define install_for_tests
 @PACKAGES="$(PACKAGES_RUN) $(PACKAGES_BUILD) $(PACKAGES_PATRONI) $(PACKAGES_TEST) $(if $(T),,$(PACKAGES_LINT))" \
 	scripts/install-packages
 @scripts/install-venv $(PATRONI_FOLDER) '$(PATRONI)'
-@$(if $(T),,$(INSTALL_FORMATTER))
 endef
 
 check-full:
@@ -190,7 +187,6 @@ check-versions: deps
 
 lint-tools:
 	@PACKAGES="$(PACKAGES_LINT) $(PACKAGES_BUILD)" scripts/install-packages
-	@$(INSTALL_FORMATTER)
 
 lint: lint-tools
 	@tests/lint/run
