@@ -120,6 +120,11 @@ static enum status want_empty(const char *path, struct error *err)
     return STATUS_OK;
 }
 
+enum status files_check_unused(const char *wanted, struct error *err)
+{
+    return wanted != NULL && access(wanted, F_OK) == 0 ? want_empty(wanted, err) : STATUS_OK;
+}
+
 static const char *default_folder(struct arena *arena, const char *name)
 {
     char wall[WALL_TEXT_SIZE];

@@ -32,6 +32,8 @@ MUST_CHECK enum status files_run_folder(struct arena *arena, const char *wanted,
 /* The same without the folders of a run: what repeats and profiles put theirs into. */
 MUST_CHECK enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
                                           const char **ret_folder, struct error *err);
+/* Refuses what those two would refuse as not empty, and creates nothing. `wanted` may be NULL. */
+MUST_CHECK enum status files_check_unused(const char *wanted, struct error *err);
 /* Closes a directory of results that was there already to other users. */
 void files_make_private(const char *folder);
 

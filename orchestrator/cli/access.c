@@ -246,6 +246,8 @@ enum status access_confirm(const struct invocation *invocation, const struct top
             isinf(rate) ? "as fast as possible" : arena_printf(arena, "%.0f a second", ceil(rate)),
             strstr(buffer_text(&steps), "stress ") != NULL ? "; a stress may add many more" : "",
             MIN(connections, topology->url->connections), buffer_text(&steps));
+    if (invocation_flag(invocation, "dry-run"))
+        return STATUS_OK;
     setvbuf(stdin, NULL, _IONBF, 0); /* a game day reads the further lines from the descriptor */
     return consent_ask(arena_printf(arena, "Run this on %s?", topology->url->url.text),
                        invocation_flag(invocation, "yes"), err);

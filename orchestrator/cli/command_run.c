@@ -3,7 +3,9 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
+#include "orchestrator/base/terminal.h"
 #include "orchestrator/cli/access.h"
 #include "orchestrator/engine/engine.h"
 #include "orchestrator/profile/sequence_reports.h"
@@ -78,6 +80,45 @@ static enum status run_several(struct running *running, const struct scenario_fi
     return status != STATUS_OK ? status : printed;
 }
 
+/* ---- a dry run ---- */
+
+static void print_dry_run(const struct running *running, const struct sequence *sequence)
+{
+    OWNED_JSON json_t *json = json_pack("{s:s, s:i, s:[]}", "schema", "ordeal/dry-run-1",
+                                        "exit_code", sequence->exit_code, "scenarios");
+
+    for (size_t i = 0; i < sequence->wanted; i++) {
+        const struct part *part = &sequence->parts[i];
+        const char *outcome = i < sequence->count ? part->verdict : "untried";
+        const char *reason = part->reason != NULL ? part->reason : "";
+
+        json_array_append_new(json_object_get(json, "scenarios"),
+                              json_pack("{s:s, s:s, s:o}", "name", part->name, "outcome", outcome,
+                                        "reason", json_lossy_string(reason)));
+        if (!running->json)
+            printf("%-8s %s%s%s\n", outcome, part->name, reason[0] != '\0' ? ": " : "",
+                   terminal_plain(arena_strdup(running->arena, reason)));
+    }
+    if (running->json)
+        files_print_json(json);
+}
+
+/* Repeats have the same preflight, so each scenario is tried once. */
+static enum status run_dry(struct running *running, const struct scenario_file *file,
+                           int *ret_exit_code, struct error *err)
+{
+    struct sequence sequence = file->profile != NULL
+                                   ? sequence_of_profile(running->arena, file->profile, 1, "")
+                                   : sequence_of_repeats(running->arena, file->scenario, 1, "");
+
+    TRY(files_check_unused(invocation_option(running->invocation, "output"), err));
+    TRY(sequence_dry_run(
+        &sequence, &(struct sequence_options){.prepare = options_of, .argument = running}, err));
+    print_dry_run(running, &sequence);
+    *ret_exit_code = sequence.exit_code;
+    return STATUS_OK;
+}
+
 /* ---- the command ---- */
 
 static enum status run_any(struct running *running, int *ret_exit_code, struct error *err)
@@ -98,6 +139,8 @@ static enum status run_any(struct running *running, int *ret_exit_code, struct e
     struct scenario **scenarios = file.profile != NULL ? file.profile->scenarios : &file.scenario;
     TRY(access_confirm(running->invocation, topology, (const struct scenario *const *) scenarios,
                        file.profile != NULL ? file.profile->count : 1, err));
+    if (invocation_flag(running->invocation, "dry-run"))
+        return run_dry(running, &file, ret_exit_code, err);
     if (file.profile != NULL || times > 1)
         return run_several(running, &file, times, ret_exit_code, err);
     return run_single(running, file.scenario, ret_exit_code, err);
@@ -122,6 +165,7 @@ static const struct command_option options[] = {
     ACTION_OPTIONS,
     OPTION_OUTPUT,
     OPTION_SEED,
+    {.name = "dry-run", .help = "do only the preflight of each scenario, and change nothing"},
     {.name = "repeat",
      .value = "N",
      .help = "run each scenario N times, spreading the injection time over the HA manager's loop "
@@ -151,6 +195,9 @@ const struct command command_run = {
     .text = "A run checks the cluster (preflight), measures a baseline, executes the scenario's "
             "steps, waits for recovery and evaluates the checks. All evidence is saved in the run "
             "directory.\n\n"
+            "With --dry-run, Ordeal stops after the preflight and creates no run directory. It "
+            "prints whether each scenario is ready, skipped or refused, and exits with code 4 if "
+            "one is refused.\n\n"
             "The summary goes to stdout and progress goes to stderr. A terminal shows one status "
             "line; a pipe gets a line for each phase and each fault. Warnings and errors always "
             "get their own lines.\n\n"

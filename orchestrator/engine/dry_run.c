@@ -8,6 +8,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/costs.h"
+#include "orchestrator/base/exit_code.h"
 #include "orchestrator/base/hint.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/engine/engine_state.h"
@@ -125,10 +126,12 @@ static struct engine *add_engine(struct arena *arena, struct dry_runner *runner,
     struct engine *engine =
         engine_new(memcpy(arena_alloc(arena, sizeof *options), options, sizeof *options));
 
-    progress_free(engine->progress);
-    engine->progress = progress_new(runner->nowhere,
-                                    &(struct progress_options){.scenario = options->scenario->name,
-                                                               .directory = options->folder});
+    if (!runner->aloud) {
+        progress_free(engine->progress);
+        engine->progress = progress_new(
+            runner->nowhere, &(struct progress_options){.scenario = options->scenario->name,
+                                                        .directory = options->folder});
+    }
     if (runner->connected != NULL) {
         engine->cluster = engine->ha.cluster = runner->connected->cluster;
         memcpy(engine->run, runner->connected->run, sizeof engine->run);
@@ -140,6 +143,19 @@ static struct engine *add_engine(struct arena *arena, struct dry_runner *runner,
 static bool is_interrupted(const struct dry_runner *runner)
 {
     return runner->connected != NULL && runner->connected->signals > 0;
+}
+
+/* A real run counts every error before its first change as a refusal. */
+static void keep_result(struct dry_runner *runner, const struct engine *engine,
+                        const struct error *refusal)
+{
+    int exit_code = refusal->code == STATUS_OK ? EXIT_PASS : EXIT_REFUSED;
+
+    runner->refusal = *refusal;
+    hint_add_topology(&runner->refusal, engine->topology->file);
+    runner->result = (struct engine_result){.exit_code = exit_code,
+                                            .unsupported = engine_unsupported(engine, exit_code),
+                                            .too_risky = engine->preflight.too_risky};
 }
 
 enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
@@ -154,13 +170,16 @@ enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
     if (runner->nowhere == NULL || mkdir(folder, 0700) != 0)
         return error_system(err, "could not create %s", folder);
     struct engine *engine = add_engine(arena, runner, &options);
-    enum status status = journal_open(folder, NULL, NULL, &engine->journal, err);
+    enum status status = journal_open(folder, runner->aloud ? progress_event : NULL,
+                                      engine->progress, &engine->journal, err);
     if (status == STATUS_OK)
         status = inspect(arena, engine, facts, ret_run, err);
-    if (status == STATUS_OK) {
+    progress_end(engine->progress);
+    keep_result(runner, engine, status != STATUS_OK ? err : &engine->preflight.refusal);
+    if (status == STATUS_OK && !runner->aloud)
         add_notices(arena, runner, engine);
+    if (status == STATUS_OK)
         add_backup(arena, runner, engine);
-    }
     if (runner->connected == NULL && engine->cluster != NULL)
         runner->connected = engine;
     file_remove_tree(folder);

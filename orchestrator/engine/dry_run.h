@@ -25,8 +25,11 @@ struct dry_notice {
 
 /* Dry runs that share one connection to each node, since a firewall may limit SSH logins. */
 struct dry_runner {
-    struct engine *connected; /* the first that has dialed */
-    FILE *nowhere;            /* for their progress */
+    bool aloud; /* set by the caller: each preflight prints its findings, as in a real run */
+    struct error refusal;        /* of the last dry run; its code is STATUS_OK if there is none */
+    struct engine_result result; /* of the last dry run; EXIT_PASS if the run would begin */
+    struct engine *connected;    /* the first that has dialed */
+    FILE *nowhere;               /* for their progress */
     struct {
         size_t count;
         struct engine *const *items;

@@ -453,14 +453,14 @@ enum status engine_preflight(struct engine *engine, struct error *err)
     }
     TRY(cluster_wait(engine->cluster, clocks_known, engine, deadline_in_ms(CONNECT_MS), err));
     TRY(preflight_run(engine, err));
-    return fit_settings(engine, err);
+    TRY(fit_settings(engine, err));
+    return stop_queries_check(engine, err);
 }
 
 /* Before anything is changed. Every failure here is a refusal, not an abort. */
 static enum status begin(struct engine *engine, struct error *err)
 {
     TRY(engine_preflight(engine, err));
-    TRY(stop_queries_check(engine, err));
     EACH_PART_WITH (part, engine, confirm)
         TRY(part->confirm(engine, err));
     return STATUS_OK;
@@ -552,7 +552,7 @@ static bool all_skipped(const struct engine *engine)
  * It ended so only for lack of a power driver, or of a step that a node supports.
  * A verdict that says more than "could not be done" stands: fail, aborted, not recovered.
  */
-static bool engine_unsupported(const struct engine *engine, int exit_code)
+bool engine_unsupported(const struct engine *engine, int exit_code)
 {
     if (exit_code == EXIT_REFUSED)
         return engine->preflight.refused_lack ||

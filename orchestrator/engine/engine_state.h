@@ -88,6 +88,8 @@ MUST_CHECK enum status engine_connect(struct engine *engine, struct error *err);
 void engine_outcome(struct engine *engine, enum run_outcome outcome, const struct error *reason);
 /* From a callback: ends the run as aborted. The first reason counts. */
 void engine_abort(struct engine *engine, const struct error *reason);
+/* Whether the run ended with this exit code only because this cluster cannot do the scenario. */
+bool engine_unsupported(const struct engine *engine, int exit_code);
 bool engine_aborted(const struct engine *engine);
 void engine_phase(struct engine *engine, enum run_phase phase);
 /* A note that reports no problem, so that only --verbose shows it. */

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/profile/sequence.h"
 
+#include <stdlib.h>
+
+#include "lib/base/file.h"
 #include "lib/base/version.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/hint.h"
 #include "orchestrator/engine/dry_run.h"
 
 static struct sequence with_parts(struct sequence sequence)
@@ -62,6 +66,12 @@ static enum status skip_part(struct arena *arena, bool strict, struct part *part
     return junit_write(part->folder, part->name, &part->junit, 1, err);
 }
 
+static bool is_skipped(const struct sequence *sequence, const struct scenario *scenario,
+                       const struct engine_result *result)
+{
+    return result->unsupported && (scenario->optional || (result->too_risky && !sequence->repeats));
+}
+
 enum status sequence_run_next(struct sequence *sequence, const struct sequence_options *options,
                               struct error *err)
 {
@@ -82,8 +92,7 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
     if (status == STATUS_OK)
         status = part_run(sequence->arena, &own, sequence_run_folder(sequence, sequence->count),
                           part, &result, err);
-    if (status == STATUS_OK && result.unsupported &&
-        (planned->scenario->optional || (result.too_risky && !sequence->repeats)))
+    if (status == STATUS_OK && is_skipped(sequence, planned->scenario, &result))
         status =
             skip_part(sequence->arena, own.strict && !planned->scenario->where_possible, part, err);
     if (status != STATUS_OK)
@@ -200,6 +209,55 @@ static enum status preview(const struct sequence *sequence, const struct sequenc
     }
     dry_runner_report(&runner);
     return dry_runner_close(&runner) ? error_set(err, STATUS_ABORTED, "interrupted") : STATUS_OK;
+}
+
+static enum status dry_run_next(struct sequence *sequence, const struct sequence_options *options,
+                                struct dry_runner *runner, const char *scratch, struct error *err)
+{
+    const struct scenario *scenario = sequence->planned[sequence->count].scenario;
+    struct part *part = &sequence->parts[sequence->count];
+    struct engine_options own = {0};
+
+    TRY(options->prepare(options->argument, scenario, &own, err));
+    own.folder = arena_printf(sequence->arena, "%s/preflight", scratch);
+    own.position = sequence->count + 1;
+    own.count = sequence->repeats ? 0 : sequence->wanted;
+    runner->result.exit_code = EXIT_INTERNAL; /* stays if the preflight cannot even begin */
+    enum status status = engine_dry_run(sequence->arena, runner, own, NULL, NULL, err);
+    if (status == STATUS_ABORTED || runner->result.exit_code == EXIT_INTERNAL)
+        return status;
+    sequence->count++;
+    part->exit_code = runner->result.exit_code;
+    part->verdict = part->exit_code == EXIT_PASS ? "ready" : exit_code_verdict(part->exit_code);
+    if (part->exit_code != EXIT_PASS)
+        part->reason = error_with_hint(sequence->arena, &runner->refusal);
+    if (is_skipped(sequence, scenario, &runner->result))
+        part_skip(sequence->arena, part, part->reason, own.strict && !scenario->where_possible);
+    else if (status != STATUS_OK)
+        sequence->reason = part->reason;
+    return STATUS_OK;
+}
+
+enum status sequence_dry_run(struct sequence *sequence, const struct sequence_options *options,
+                             struct error *err)
+{
+    const char *parent = getenv("TMPDIR");
+    char *scratch = arena_printf(sequence->arena, "%s/ordeal-dry-run-XXXXXX",
+                                 parent != NULL && parent[0] == '/' ? parent : "/tmp");
+    struct dry_runner runner = {.aloud = true};
+    enum status status = STATUS_OK;
+
+    engine_block_signals(); /* so that the temporary directory is always removed */
+    if (mkdtemp(scratch) == NULL)
+        return error_system(err, "could not create %s", scratch);
+    while (status == STATUS_OK && sequence->count < sequence->wanted && sequence->reason == NULL)
+        status = dry_run_next(sequence, options, &runner, scratch, err);
+    dry_runner_report(&runner);
+    if (dry_runner_close(&runner) || engine_take_signals())
+        status = error_set(err, STATUS_ABORTED, "interrupted");
+    file_remove_tree(scratch);
+    sequence->exit_code = sequence_worst(sequence);
+    return status;
 }
 
 /* runs.json follows the runs, so that `ordeal report` knows what a killed sequence had planned. */

@@ -52,6 +52,12 @@ const char *sequence_run_folder(const struct sequence *sequence, size_t index);
  */
 MUST_CHECK enum status sequence_run(struct sequence *sequence,
                                     const struct sequence_options *options, struct error *err);
+/*
+ * Does only the preflight of each run, in a temporary directory, and gives each part its verdict,
+ * reason and exit code. It ends at a refusal that would meet every scenario.
+ */
+MUST_CHECK enum status sequence_dry_run(struct sequence *sequence,
+                                        const struct sequence_options *options, struct error *err);
 /* Does the run `count`, and counts it. */
 MUST_CHECK enum status sequence_run_next(struct sequence *sequence,
                                          const struct sequence_options *options, struct error *err);
