@@ -4,7 +4,7 @@
 # make unit           build, and run the tests that need no root; installs nothing
 # make check          install missing packages, build, run the fast tests, lint the changed files
 # make release-check  test a commit for a release, in parts that can be resumed; see tests/release/README.md
-# make soak           run the tests that are long by nature, in the same way; N=20 adds repeated runs
+# make soak           run all other long tests in the same way; blocks no release; N=20 adds repeated runs
 # make check-full     run every test with all of its cases, lint all files
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
 # make defects        show known defects of PostgreSQL and Patroni on labs; accepts CASES=

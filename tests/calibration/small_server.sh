@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 55 s
 # alone: it compares measured times
 # Ordeal does not cause the outage that it measures. The reference is one client that logs in and

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # Release 1.4 stored digests without a key. Its runs and certificates are still compared and resumed.
 released=${RELEASE_CACHE:-/var/cache/ordeal/releases}/d7835ebb/build/ordeal

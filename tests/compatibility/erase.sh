@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # Release 1.4 keeps a copy, and leaves a volume without a file system. After the upgrade, the volume is mounted again, and the
 # copy can be started and discarded.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # What users could write against the last release still works; see interfaces.py.
 # The PKI directory of each release opens.
 . tests/support/lab.sh "$1" unused

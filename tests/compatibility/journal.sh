@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # Today's guardian undoes a fault that the guardian of each release has left open in its journal.
 # undo.sh has the records of all faults, but only from release 1.0 on.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 210 s
 # A certificate of each release from 1.0 on is still genuine, and its run, with the files of a consumer and
 # of readers, still passes. So does the same run of today's programs.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 1400 s
 # limit: 2700 s
 # alone: it swaps, which other labs would take for their own lack of memory

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 300 s
 # alone: a busy host takes more OOM victims than one
 # Each release from 1.0 on prepares and injects its faults, and today's code observes and undoes them. Its faults are

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 180 s
 # A run through a connection string of each release from 1.0 on still passes. Today's program keeps the
 # schema of such a run while it lives, and drops it once it is dead.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 135 s
 # An archive is followed through a failover and restored from: with a stand-in for WAL-G, whose primary dies with segments that it
 # has not archived; and with pgBackRest, to the time right after it.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # pgBackRest fills a bucket on a node of its own, by TLS. No other node sees it as a folder: it is followed through a failover by
 # the reader for S3.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 15 s
 # A lab that makes base backups on a schedule keeps as many as it was told to.
 . tests/support/lab.sh "$1" "t-backups-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # The recipes in docs/how-to/run-in-ci.md leave a healthy cluster and reports when a job is cancelled
 # during a fault: by a signal to its shell alone, and by SIGKILL to all of its processes.

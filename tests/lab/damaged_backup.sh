@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 55 s
 # Two clusters have a file of no relation in their newest pgBackRest backup, and differ only in one
 # torn page of that file. PostgreSQL never reads it, but pgBackRest flags the backup.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # limit: 1800 s
 # disk.delay, disk.error and other disk faults through the lab's device-mapper layer. Without device-mapper, doctor
 # says how to add a layer, and the scenario disk-write-errors is skipped; `make vm` has it.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 400 s
 # The primary's data goes only when another member has taken over. Under Patroni, on volumes without room for two copies, whose
 # mount points belong to root.

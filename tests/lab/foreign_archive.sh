@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 75 s
 # The lab shares its archive with a copy on c1, which stands for production. First the lab is a promoted clone whose original goes
 # on archiving; then the copy is 25 segments ahead on the same timeline. Ordeal must refuse, and leave the archive as it is.

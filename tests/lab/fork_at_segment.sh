@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # The primary dies when its standbys have only the first part of a record that crosses into the next WAL segment.
 # The standby that is not promoted then crashes at the timeline switch. The built-in failover starts it again.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # Stresses behind an HAProxy whose maxconn is below max_connections. $CASES chooses among the cases.
 . tests/support/loopback_cluster.sh "$@"

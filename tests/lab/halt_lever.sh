@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # alone: it compares measured times
 # The lever while faults are held: by a file on one node, and by command in the middle of a run whose primary is dead.

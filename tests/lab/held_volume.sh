@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 30 s
 # A `tail -f` on the primary's volume would keep it from being mounted again. The faults that unmount
 # it are refused with the name of that process, and every member keeps its data.

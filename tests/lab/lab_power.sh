@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 30 s
 # alone: three power cuts must fall within 5 ms
 # off, cut and on: a dead host sends nothing, what was committed survives, what nobody synced survives an `off`

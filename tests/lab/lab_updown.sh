@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 65 s
 # alone: it looks for leftovers on the whole host
 # A lab comes up, is seen, goes down and leaves nothing; also when `up` was killed halfway; a second

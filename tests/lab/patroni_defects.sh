@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 180 s
 # limit: 1800 s
 # Defects of a Patroni cluster and its proxy are found and named; beside each, what must pass.

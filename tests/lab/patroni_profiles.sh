@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 500 s
 # limit: 2400 s
 # The profile patroni passes on the lab that the manual names. Without its watchdog,

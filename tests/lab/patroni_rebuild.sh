@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 180 s
 # Under Patroni, a disk fault needs a layout that can be rebuilt, and an erased member returns.
 # In the case spread, Ordeal waits for the rebuild through a spread checkpoint.

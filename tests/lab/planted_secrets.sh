@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # With agents, the text of each source reaches the run directory, and the secret in it does not.
 . tests/support/lab.sh "$1" "t-planted-$$"

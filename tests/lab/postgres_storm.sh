@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 15 s
 # The agent of a client node dies, with a storm under way from there: within the lease and a second no session of it is
 # left on the server.

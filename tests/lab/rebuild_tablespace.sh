@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 70 s
 # A cluster with a tablespace and its WAL on another volume gets its erased member back, links included.
 # What could not be rebuilt is refused before the first fault.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 25 s
 # The agent of the client node is killed, and its load workers with it: what was acknowledged before is in the ledgers, the
 # run goes on to its end and cleans up, and what it did not see is never a pass.

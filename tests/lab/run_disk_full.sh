@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # The disk under the run directory fills up: no fault is injected whose event cannot be made durable, what is open is undone,
 # the exit code and the words say why, and the report works from what is there.

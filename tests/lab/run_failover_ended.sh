@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 80 s
 # A run that ends in the middle of a failover brings the cluster back: asked to by a signal, it does so itself; killed, its
 # work is done by `ordeal recover RUN`. Without the run's directory, `ordeal recover` lets standbys follow again that the

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # However a run ends early, nothing of it stays: a signal, several signals, a stop condition, the death of the
 # orchestrator.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 10 s
 # The shipped lab for PostgreSQL 17: a client begins with TLS.
 # tests/versions/each.sh has a failover on that version.

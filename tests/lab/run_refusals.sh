@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # Bad input and bad clusters: refused before anything is changed, with the thing that is wrong in the message.
 . tests/support/lab.sh "$1" "t-refuse-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # A recorded run is done again exactly: the standby that the seed drew, the step that followed another, the nodes that
 # "others" meant. What cannot be repeated is said and refused; with --follow-roles the roles are followed, and that is said.

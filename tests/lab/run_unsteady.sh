@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 20 s
 # No fault comes to a cluster that is not whole any more: a standby dies during the baseline, and the primary lives.
 # The same run shows that a node to which the endpoint does not lead is written to directly.

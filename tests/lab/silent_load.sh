@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 110 s
 # A program that takes 4 s to start and reports nothing is back only when the new primary shows its commits.
 . tests/support/lab.sh "$1" "t-silent-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # A node takes longer to boot than an undo or the promised failover may. The topology's power-on
 # command does nothing, and the test starts the node when it is time.

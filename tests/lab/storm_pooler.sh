@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # The same clients come to PostgreSQL itself and through the pooler of the lab: all get in both ways, and through the pooler
 # the server has few sessions for them. The pooler comes back when it dies and when its node boots, and after a failover

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # The node from which a stress holds a transaction open is cut off, and nobody can undo anything: the server ends it by itself.
 . tests/support/lab.sh "$1" "t-gone-$$"

@@ -27,7 +27,7 @@ tests/lint/scenarios && has_part || fail "a listed scenario has no test"
 echo 'run_as_documented new' >>tests/mention.sh
 ! has_part || fail "the soak repeats what a script runs"
 
-has_profile() { grep -q 'profile.sh build node$' <<<"$(tests/soak/parts)"; }
+has_profile() { grep -q 'profile.sh build smoke$' <<<"$(tests/soak/parts)"; }
 ! has_profile || fail "the soak repeats a profile of the release check"
 install /bin/true tests/release/parts
 has_profile || fail "a profile that left the release check has no test"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 170 s
 # limit: 1800 s
 # The packages pass lintian, install into a bare Debian root, run the main job there, and go away.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # limit: 1800 s
 # Everything cross-compiles for arm64 without a warning and installs. Under qemu-user, the unit

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 600 s
 # limit: 1800 s
 # alone: it compiles on all CPUs

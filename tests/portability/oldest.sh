@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 100 s
 # limit: 1800 s
 # With a compiler and libraries no newer than those of Ubuntu 22.04 and RHEL 9, everything builds

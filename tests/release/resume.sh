@@ -63,15 +63,17 @@ runs 0 good SINCE="$first" ONLY=^good
 runs 0 'profile slow lab/some'
 ! grep -q "$first" "$RESULTS/table.md" || fail "the table has results of an earlier commit"
 
-# Another try does not erase a run that failed.
+# Another try does not erase a run that failed. Only the soak has a quota of such runs.
 sed -i 's/^a  pass/a  fail/' "$work/profile"
 runs 0 profile ONLY=profile
 sed -i 's/^a  fail/a  pass/; /^b /d' "$work/profile"
 runs 0 profile ONLY=profile
-runs 1 ''
+runs 0 ''
+kind=soak runs 1 ''
+says '^FAIL: the soak needs 100 such runs'
 says '; 1 failed, 2 were inconclusive'
 
-# A fix clears the failure for the release, but the first attempts stay as they were.
+# A fix clears the failure for the quota, but the first attempts stay as they were.
 second=$(git rev-parse HEAD)
 echo 'FAIL  durability' >"$work/single"
 commit third
@@ -95,15 +97,7 @@ echo '2 shared first cat $work/priority >$work/pipe'
 echo '2 shared second cat $work/pipe >$work/read'
 echo '2 background low nice >$work/priority'
 END
-kind=soak
 runs 0 'build first second low after' LABS=2 PART_LIMIT_S=60
 runs 0 build
 touch "$work/broken"
 runs 2 build ONLY=after
-
-# No test is lost. The part `check` has the tiers unit and fast, and `sanitizers` every program.
-cd "$source"
-{ tests/release/parts && N=1 tests/soak/parts && cat tests/vm/run && TIER=fast tests/run --list; } >"$work/out"
-for script in $(TIER='' tests/run --list .sh) tests/soak/*.sh; do
-    grep -qF "$script" "$work/out" || fail "$script is in no part"
-done

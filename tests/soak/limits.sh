@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# The profile limits passes. The cases of the soak show that limits and relative sizes follow the server.
+# The profile limits passes. The other cases show that limits and relative sizes follow the server.
 # The host must be otherwise idle.
 #
 # usage: tests/soak/limits.sh BUILD [CASE...]

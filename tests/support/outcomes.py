@@ -23,7 +23,6 @@ WITHIN = {
     "tests/lab/consumers/rolling.sh": ["rolling-upgrade"],
     "tests/lab/drives/archiver.sh": ["archive-rate"],
     "tests/lab/gameday/alerts.sh": ["alerts"],
-    "tests/soak/busy.sh": ["smoke"],
     "tests/soak/full.sh": ["restore-cluster-backup", "standbys-cut-and-primary-kill", "disk-stall",
                            "disk-vanished-wal", "flushes", "backend-oom-before-checkpoint",
                            "replay-behind-and-primary-loss"],
@@ -63,12 +62,13 @@ def run_elsewhere() -> set[str]:
     """The entries that the release check or another part of the soak runs."""
     parts = subprocess.check_output(["tests/release/parts"], text=True)
     parts += Path("tests/soak/parts").read_text()  # running it would call this program
-    names = set(re.findall(r" tests/soak/profile\.sh build ([\w-]+)$", parts, re.M))
+    names = set(re.findall(r" tests/soak/profile\.sh build ([\w-]+)", parts, re.M))
     names.update(name for test, within in WITHIN.items() if test in parts for name in within)
     for script in Path("tests").rglob("*.sh"):
         text = script.read_text()
         if "\n# tier: " in text or f" {script} " in parts:
             names.update(re.findall(r"^ *run_as_documented ([\w-]+)(?: |$)", text, re.M))
+            names.update(WITHIN.get(str(script), []))
     return names
 
 

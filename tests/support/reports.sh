@@ -45,7 +45,7 @@ sys.exit(not cases or bad != (sys.argv[2] != "0"))' "$1/junit.xml" "$2" && retur
     fail "$1/junit.xml does not agree with exit code $2"
 }
 
-# For make release-check: adds the verdict of each run in the output of `ordeal run` to the file
+# For tests/release/run: adds the verdict of each run in the output of `ordeal run` to the file
 # $HEALTHY_RUNS. These are runs that should pass, so a failure without a verdict counts too.
 count_healthy() { # FILE [quiet|busy [EXIT-CODE]]
     [ -z "${HEALTHY_RUNS-}" ] || awk -v host="${2-quiet}" -v code="${3-0}" '

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # A profile takes one base backup, and ends by checking the archive over all of its runs: a gap that a member can fill is a
 # warning, and any other fails the profile or the certificate, and names its run.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # Two signals end a run just after the built-in failover. What the run and `doctor` then advise
 # brings the former primary back as a standby, and the verdict stands.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 100 s
 # A login that can create a schema can run Ordeal, beside a backup; what stops it is named.
 # The soak has event triggers, an assumed role and a missing setting.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 25 s
 # alone: it limits the time of a login
 # A clean switchover passes behind each kind of endpoint, ROUNDS times (default 1), and harms nobody.

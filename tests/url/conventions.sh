@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 135 s
 # The ways in which libpq finds a server and logs in, and tokens that expire.
 . tests/support/url.sh "$1"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 180 s
 # alone: its storms use up the CPUs
 # The profile `endpoint` with an ordinary role. The WAL functions are refused.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 190 s
 # Writes that keep failing or hanging behind HAProxy and PgBouncer, beside an independent client.
 # The soak has a stale pool, more hangs, a distant server, and stand-ins for Aurora and RDS Proxy.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # alone: it limits the resolution of an outage
 # Logins hang behind HAProxy without shutdown-sessions. Ordeal keeps trying, and fills nothing up.

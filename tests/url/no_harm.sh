@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # What protects a server that has no policy: the question, the refusals, the undo, and the schemas.
 # The soak has actions that fail or do nothing, and the limit on connections in a long stall.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # The undo of an action stays owed when its keeper is killed or it fails, until it is run or accepted.
 . tests/support/url.sh "$1"

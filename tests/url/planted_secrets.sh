@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 20 s
 # Through a connection string, the text of actions, undos and the server arrives without its secrets.
 # A daemon that an action leaves behind neither delays the step nor loses its stdout.

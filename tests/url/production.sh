@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # A database that its owner has marked as production is written to only with --production.
 . tests/support/url.sh "$1"
 

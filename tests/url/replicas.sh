@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # Streaming replication behind a connection string: several hosts, members, lost commits, two
 # writers; and `watch` and `gameday`.

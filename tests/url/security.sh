@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # The workload and a storm against a self-signed server, with sslrootcert=system and PGREQUIREAUTH.
 . tests/support/url.sh "$1"

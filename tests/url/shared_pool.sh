@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 55 s
 # alone: it limits the time of a login
 # Ordeal leaves room in a pool that the application uses.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 80 s
 # Storms and SQL stresses with an ordinary role: across a DNS failover, in a stall, with a killed
 # orchestrator and behind a pooler. The WAL functions are refused.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 120 s
 # A cluster with asynchronous replication loses commits and fails, whatever its topology promises.
 . tests/support/lab.sh "$1" "t-certify-async-$$"

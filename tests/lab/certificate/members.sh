@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 200 s
 # limit: 1200 s
 # A certificate describes every member without a secret, `verify` lists what has changed or what another cluster has

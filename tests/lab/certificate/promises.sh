@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # alone: its logins need the CPU
 # A stated promise is kept, broken or not tested, and only the user waives it. $KEEP gets the pages.

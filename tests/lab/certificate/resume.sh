@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 130 s
 # A certification resumes after SIGINT and SIGKILL, and only on the same cluster with the same runs.
 # A later release may resume it.

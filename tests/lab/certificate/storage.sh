@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 70 s
+# takes: 140 s
 # limit: 1800 s
-# A failed drive and the power loss of all nodes are certified with the built-in failover.
-# The soak adds a stalled and a hung drive. Patroni passes the hung one only with the documented probe.
+# A failed, a stalled and a hung drive, and the power loss of all nodes, are certified with the built-in failover.
+# The soak adds Patroni, which passes the hung drive only with the documented probe.
 #
 # usage: tests/lab/certificate/storage.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-storage-$$"
@@ -65,4 +65,4 @@ after_case() {
     rm -r "$certificate"
 }
 
-run_cases manual + manual-hung patroni remedy -- "${@:2}"
+run_cases manual manual-hung + patroni remedy -- "${@:2}"

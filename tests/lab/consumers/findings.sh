@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 125 s
 # limit: 1200 s
 # Clusters on which change-stream and reads must fail.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 100 s
 # limit: 1800 s
 # With failover slots, a change stream survives a failover, and reads stay fresh.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 110 s
 # limit: 1200 s
 # The consumer's slot lasts as long as its run, and no longer.

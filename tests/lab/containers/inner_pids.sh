@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 210 s
 # Processes of the host have the pids that the postmaster and the others have in their container,
 # and the same user. Faults reach the container's processes, and those of the host get no signal.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 120 s
 # doctor tries archive_command, asks WAL-G what it sees, and changes nothing.
 #

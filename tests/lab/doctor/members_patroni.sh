@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 420 s
 # limit: 1800 s
 # The cases of members.sh that depend on the HA manager, under Patroni; and members that Patroni does not promote.

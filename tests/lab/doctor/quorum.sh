@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # `ordeal doctor` on the default lab: healthy, then with real defects.
 . tests/support/lab.sh "$1" "t-doctor-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 200 s
 # Defects that all members share, or that show only at a failover or a restart.
 #

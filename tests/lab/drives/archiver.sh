@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 1400 s
 # limit: 3000 s
 # alone: it measures rates, and its bursts must write 16 MiB of WAL a second

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 600 s
 # limit: 2400 s
 # alone: it compares the archiver's rate in one run with that in a later one

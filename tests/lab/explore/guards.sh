@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 200 s
 # `ordeal explore` obeys the nodes' policies, stops on a signal, and stops when the cluster does not come back.
 # A step with `or-at` starts at the election.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # On the default lab, two degraded links and a schedule of `ordeal explore` pass and leave nothing.
 # guards.sh has a slow disk, and correct.sh explores for longer.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 500 s
 # alone: the nodes share this host's swap, and so does every other test
 # limit: 2400 s

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # Game days from a pipe. A skip, a stop, the end of input, too long a wait and the death of ordeal
 # never pass, and leave no fault.

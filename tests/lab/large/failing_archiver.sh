@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 80 s
 # An archiver that keeps failing fails the run, and a former primary's WAL is kept.
 # The soak adds the same archiver without a failover.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 70 s
 # A generated load returns when the same primary comes back from a power loss, which closes no connection.
 #

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 70 s
 # deploy does not wait for a delayed standby, and says when Ordeal's roles will reach it.
 . tests/support/staging.sh "$1"

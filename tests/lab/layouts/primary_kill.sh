@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # primary-kill passes on a cluster with a delayed standby, a cascading standby and idle slots of a backup tool,
 # and leaves all three as they were.

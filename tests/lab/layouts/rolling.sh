@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # A rolling restart leaves out a delayed standby, and says so.
 . tests/support/lab.sh "$1" "t-rolling-$$"

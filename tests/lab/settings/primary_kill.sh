@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 80 s
 # A failover with its integrity checks and a restore pass on a cluster whose settings differ from the defaults in
 # everything that reaches Ordeal's sessions.

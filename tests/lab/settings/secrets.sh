@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # Secrets in settings reach neither the run directory nor a file that others can read, and yet a changed one is a leftover.
 # So are a file and a setting on a node that has rebooted since.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # limit: 1800 s
 # A clone of production has a first repository of its own, but kept production's second one. Its client host has neither

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 200 s
 # What can go wrong in deploy and undeploy gives a clear error, and the next attempt succeeds. Also RSA keys, a jump
 # host, existing policies, upgrades and the renewal of certificates.

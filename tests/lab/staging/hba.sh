@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 110 s
 # limit: 1800 s
 # What deploy does to PostgreSQL and undeploy reverses: roles, password files, and pg_hba rules in the DCS, in

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # ordeal init describes a Patroni cluster, and a plain one beside it, updates their files, and changes nothing on the hosts.
 . tests/support/staging.sh "$1"

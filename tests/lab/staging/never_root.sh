@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 200 s
 # No program of the cluster runs as root, or in root's group, during init, deploy, doctor, a run with an archive,
 # verify -t and undeploy. The stand-ins are those of tests/support/external/shapes/stand-ins.sh.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # limit: 1800 s
 # With only port 22 open, deploy works with direct logins, a failover is tested through a bastion, and

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 360 s
 # limit: 1800 s
 # What earlier releases have deployed can be removed, and can be upgraded with its own topology,

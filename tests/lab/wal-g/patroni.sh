@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 100 s
 # Under Patroni, the profile `archive` passes without `disaster`, even with --strict, and says that it was skipped.
 . tests/support/lab.sh "$1" "t-walg-patroni-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # alone: WAL-G needs two cores to fetch segments much faster than the lab archives them
 # takes: 190 s
 # limit: 3600 s

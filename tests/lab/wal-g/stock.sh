@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # limit: 3600 s
 # With PostgreSQL's default settings and the real WAL-G, the reported RPO is that of a restore by hand.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 400 s
 # Faults that come and go under Patroni, with and without failsafe_mode.
 . tests/support/lab.sh "$1" "t-flaps-$$"

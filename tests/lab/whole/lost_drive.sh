@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 500 s
 # The primary's drive is gone for good, and Patroni must rebuild the member.
 . tests/support/lab.sh "$1" "t-lost-$$"

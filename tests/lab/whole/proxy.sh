@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # The proxy and the DCS belong to the cluster: a certificate describes them, and a run shows elections.
 . tests/support/lab.sh "$1" "t-proxy-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 300 s
 # The loss of a zone takes its DCS members and its proxy. The labs differ in one node's zone.
 . tests/support/lab.sh "$1" "t-zones-$$"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 65 s
 # A whole run on real servers and agents that have host names, long node names with capitals, an
 # application name of their own and no data checksums.

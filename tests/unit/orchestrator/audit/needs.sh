@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 70 s
 # Takes away each need of a check in turn: doctor names it, and it stops only the scenarios that have it.
 . tests/support/loopback_cluster.sh "$@"

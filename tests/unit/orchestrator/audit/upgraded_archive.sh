@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # Which backups and WAL belong to a cluster after an upgrade, a recovery in place, and a move of the archive. The server has
 # an unusual socket and port, which the archivers' files do not name.

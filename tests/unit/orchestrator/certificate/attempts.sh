@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 70 s
 # A certification that release 1.1 began resumes, says first what it cannot test, and shows every attempt.
 released=${RELEASE_CACHE:-/var/cache/ordeal/releases}/c409a125/build/ordeal

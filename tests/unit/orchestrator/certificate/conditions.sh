@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 30 s
 # A certificate states the conditions of real servers, and `verify -t` notices what changes their recovery time.
 . tests/support/loopback_cluster.sh "$@"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # From a drive to the certificate. The spare drive of tests/vm/run has a critical warning, and is
 # the only member of a mirror here.
 set -euo pipefail

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # A certification builds the table of its load once, and leaves nothing however it ends.
 . tests/support/loopback_cluster.sh "$@"

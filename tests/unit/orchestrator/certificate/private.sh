@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # Whatever the umask, only its user can read a result, and none has the value of a custom setting.
 . tests/support/loopback_cluster.sh "$@"

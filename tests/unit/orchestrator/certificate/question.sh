@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # On a terminal, certify asks before its first fault.
 # The cluster hides /tmp, where the source tree may be.

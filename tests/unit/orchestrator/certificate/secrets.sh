@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # A certificate has no secret of the cluster or of its alerts, and no digest that confirms a guess.
 # Changed secrets are still found.

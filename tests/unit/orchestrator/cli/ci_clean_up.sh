@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # The clean-up commands of docs/how-to/run-in-ci.md leave another run's fault alone, and clean up
 # after the job's own run, its actions included.

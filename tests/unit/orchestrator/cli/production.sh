@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # A cluster that becomes production after its agents were set up, and a copy whose archive Ordeal cannot examine.
 . tests/support/loopback_cluster.sh "$@"

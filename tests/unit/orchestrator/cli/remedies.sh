@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 70 s
 # Runs are broken in several ways, and the command that Ordeal then names is run as it was printed.
 # tests/lab/remedies.sh has the commands that need a lab, and test_fingerprint_* those for leftovers.

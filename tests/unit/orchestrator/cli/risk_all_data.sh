@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 30 s
 # Each command that runs a scenario asks for --risk-all-data. With it, this cluster lacks a power driver, so no node is cut.
 # tests/lab/flushes.sh shows that a lab needs no such option.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 20 s
 # Shortly before a wraparound, doctor warns, and no command starts a load that would use up the IDs.
 # The age is written to pg_database, because pg_resetwal would cut off the standby.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # The list that deploy writes is enough for a run with each archiver. For an entry that is missing,
 # deploy, doctor and run print the same lines, and those lines are the remedy.

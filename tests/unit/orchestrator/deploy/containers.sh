@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 80 s
 # What init, deploy and doctor refuse of containers. Namespaces take the place of an engine, and
 # sleep that of db1's postmaster.

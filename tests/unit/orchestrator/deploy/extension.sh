@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # Deploy keeps the lists of the policies in step with the topology, and doctor says what a policy refuses.
 # shellcheck disable=SC2317 # cases are called through check

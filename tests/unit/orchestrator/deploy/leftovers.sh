@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 30 s
 # undeploy names what a delayed, stopped or diverged member still has, until it is repaired.
 # shellcheck disable=SC2317 # cases are called through check

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 50 s
 # init, deploy and undeploy with Patroni's pg_hba rules in the DCS (db1) and in its file (db2).
 # shellcheck disable=SC2317 # cases are called through check

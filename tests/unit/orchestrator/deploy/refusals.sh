@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # Hosts that share /opt or cannot run the agent, production, servers that admit only certificates,
 # and an API that the agent cannot use.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 100 s
 # deploy --renew changes the passwords, and keeps standbys and poolers working.
 # shellcheck disable=SC2317 # cases are called through check

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 20 s
 # No password verifier reaches the log or pg_stat_statements of a server that records everything.
 # PGAUDIT may name that library, if it is not installed.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 20 s
 # An undo that keeps failing stops undeploy until it is given up, but does not stop an upgrade.
 # shellcheck disable=SC2317 # cases are called through check

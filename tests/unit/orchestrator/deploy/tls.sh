@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # Rules require TLS where it is offered, except for poolers and standbys that do not use it.
 # shellcheck disable=SC2317 # cases are called through check

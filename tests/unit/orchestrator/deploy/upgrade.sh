@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # The agents of the last release are upgraded while PostgreSQL is down, after their fault was undone.
 # shellcheck disable=SC2317 # cases are called through check

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 120 s
 # With agents, an action that only makes a request. This script acts as the service.
 scenario=$(<scenarios/failover.yaml)

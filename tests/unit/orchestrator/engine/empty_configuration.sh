@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 70 s
 # Processes of a real primary reload postgresql.conf while it is empty, as during Patroni's rewrite.
 # Meanwhile, the standby freezes or disconnects.

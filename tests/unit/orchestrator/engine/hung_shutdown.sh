@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # The defect shutdown-hangs-after-crash is named, and the advice repairs the standby.
 . tests/support/loopback_cluster.sh "$@"

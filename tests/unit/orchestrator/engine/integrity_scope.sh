@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # What the check `integrity` reads and what it says it left out, on servers that Ordeal may not stop.
 checksums=yes

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # With pgBackRest: runs share a base backup, a late archiver is waited for, and a restore that cannot fit is refused.
 s3=$PWD/tests/doubles/s3

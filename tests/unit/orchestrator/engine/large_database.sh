@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 30 s
 # The time limits of work that reads all data follow its size, unless they are given. A sparse file makes the size.
 . tests/support/loopback_cluster.sh "$@"

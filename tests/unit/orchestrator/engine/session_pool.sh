@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 20 s
 # alone: it limits the time of a login
 # With agents behind a nearly full PgBouncer, the application can still log in and take its backup.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 90 s
 # An application's values reach a run only if the node's policy says so, in each log format.
 real_output=$(cat tests/support/postgres/programs.log)

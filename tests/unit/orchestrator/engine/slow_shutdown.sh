@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 25 s
 # A clean restart whose shutdown waits for a slow archive_command names that, and no other setting.
 . tests/support/loopback_cluster.sh "$@"

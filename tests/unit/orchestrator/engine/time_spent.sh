@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 35 s
 # The phases of outages of real servers. This script acts as their HA manager.
 # The soak has redo in single-user mode, and before a promotion.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 260 s
 # Which of the shipped rules fire for a primary and a standby on loopback, in a real Prometheus.
 # Each version of postgres_exporter watches both servers, under a cluster label of its own.

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 110 s
 # VictoriaMetrics lists no rules, which refuses no run, and an alert ends there when its series does.
 command -v victoria-metrics >/dev/null || { echo "not run: victoria-metrics is missing; run make exporters" && exit 0; }

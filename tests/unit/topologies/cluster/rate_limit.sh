@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 150 s
 # A profile passes through SSH under the rules of `ufw limit ssh`, and retries do not keep a block up.
 # shellcheck disable=SC2317 # cases are called through check

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 25 s
 # A standby outside the topology does not pass for the member whose application_name it has. All
 # connections come from 127.0.0.1, which is no member's address, as behind NAT.

@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 40 s
 # Host keys, destinations, jump hosts and configuration files.
 # shellcheck disable=SC2016,SC2317 # scripts are expanded remotely; cases are called through check

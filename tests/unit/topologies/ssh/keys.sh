@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 30 s
 # Logins with every kind of key, with and without a passphrase or an agent.
 # shellcheck disable=SC2016,SC2317 # scripts are expanded remotely; cases are called through check

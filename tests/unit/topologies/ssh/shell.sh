@@ -1,6 +1,6 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
-# tier: full
+# tier: soak
 # takes: 60 s
 # sudo, login shells, large transfers and lost connections.
 # shellcheck disable=SC2016,SC2317 # scripts are expanded remotely; cases are called through check
