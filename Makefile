@@ -12,7 +12,7 @@
 # As root on Debian, each of them but `make` first installs the packages that it lacks.
 #
 # PREFIX=/usr/local   with install and uninstall, as is DESTDIR
-# CC=clang            build with this compiler
+# CC=clang-22         build with this compiler, which must be at least GCC 16 or clang 22
 # DEPS=no             install no packages, as on a host without apt
 # WERROR=1            treat the compiler's warnings as errors
 # V=1                 print the full build commands; make -s prints nothing
@@ -35,21 +35,28 @@ HELPER_MODULES := libcurl libssh2 libnetfilter_queue libmnl
 
 PKG_CONFIG ?= pkg-config
 OPTIMISE := $(if $(COVERAGE),-O0 --coverage,$(if $(SAN),-O1,-O2))
-# the sanitizers' own checks for NULL make these see paths that are not there
-NOISE := -Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized -Wno-nonnull
-# clang also applies these to OpenSSL's macros, to NAN, and to members that an initializer leaves zero.
-OF_COMPILER := $(if $(findstring clang,$(shell $(CC) --version 2>/dev/null)),-Wno-missing-field-initializers, \
-	-Wcast-qual -Wdouble-promotion)
-WARNINGS := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition \
-	-Wpointer-arith -Wwrite-strings -Wformat=2 -Wundef -Wvla -Wimplicit-fallthrough $(strip $(OF_COMPILER)) \
-	$(if $(SAN),$(NOISE),-Wnull-dereference)
-# What dpkg-buildflags of Debian 13 gives for hardening=+all, except that no warning is an error.
-# The linker's part is in LDFLAGS.
-BRANCH_PROTECTION_x86_64 := -fcf-protection
-BRANCH_PROTECTION_aarch64 := -mbranch-protection=standard
-PROCESSOR := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null || uname -m)))
-HARDENING = -fstack-protector-strong -fstack-clash-protection $(BRANCH_PROTECTION_$(PROCESSOR)) -fPIE \
-	$(if $(SAN)$(filter -O0,$(OPTIMISE)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
+COMPILER := $(call compiler_kind,$(CC))
+PROCESSOR := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine 2>/dev/null)))
+WARNINGS := -Wall -Wextra -Wshadow -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wformat=2 -Wundef -Wvla \
+	-Wimplicit-fallthrough $(if $(SAN),,-Wnull-dereference)
+# The linker's part is in LDFLAGS. The sanitizers do not see into glibc's fortified functions.
+HARDENING = -fstrict-flex-arrays=3 $(if $(filter aarch64,$(PROCESSOR)),-mbranch-protection=standard) \
+	$(if $(SAN),-U_FORTIFY_SOURCE)
+ifeq ($(COMPILER),gcc)
+# The sanitizers' own checks for NULL make GCC see paths that are not there.
+WARNINGS += -Wcast-qual -Wdouble-promotion \
+	$(if $(SAN),-Wno-format-truncation -Wno-format-overflow -Wno-maybe-uninitialized -Wno-nonnull)
+# -fhardened leaves out what -O0 or another flag rules out, and would warn about that.
+HARDENING += -fhardened -Wno-hardened
+else
+# clang applies this warning to members that an initializer leaves zero, -Wcast-qual to OpenSSL's macros,
+# and -Wdouble-promotion to NAN.
+WARNINGS += -Wno-missing-field-initializers
+# clang has no -fhardened; these are its parts.
+HARDENING += -fPIE -fstack-protector-strong -fstack-clash-protection -ftrivial-auto-var-init=zero \
+	$(if $(filter x86_64,$(PROCESSOR)),-fcf-protection) \
+	$(if $(SAN)$(filter -O0,$(OPTIMISE)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=3)
+endif
 # Flags from the command line or the environment come before these, and do not replace them.
 override CPPFLAGS += -I. -D_GNU_SOURCE
 override CFLAGS += -std=gnu23 -g $(OPTIMISE) $(WARNINGS) $(HARDENING) $(if $(filter 1,$(WERROR)),-Werror) \
@@ -62,6 +69,10 @@ MODULE_LIBS = $(shell $(PKG_CONFIG) --libs $(MODULES)) -lm
 # $(call step,TOOL,FILE) in front of a command prints "TOOL FILE" instead of the command.
 SILENT := $(findstring s,$(firstword -$(MAKEFLAGS)))
 step = $(if $(SILENT)$(filter 1,$(V)),,@echo '$(1) $(2)';)
+# Only a recipe that compiles refuses, so that `make deps` and `make clean` work without a compiler.
+COMPILE = $(if $(COMPILER),$(CC),$(error $(REFUSAL))) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS)
+REFUSAL = Ordeal needs at least GCC 16 or clang 22, $(if $(filter file,$(origin CC)),and found neither,not CC=$(CC)); \
+	install one (on Debian: sudo apt-get install clang-22), and leave CC unset or set it to that one
 LINK = $(call step,LD,$@)$(CC) $(LDFLAGS)
 
 # The files that match a pattern in some directories, at any depth.
@@ -93,11 +104,9 @@ all: $(PROGRAMS)
 # `ordeal deploy` puts libraries into lib/ beside the agent. Unlike RUNPATH, RPATH also applies to theirs.
 $(PROGRAMS): private override LDFLAGS += -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/lib' -Wl,--as-needed
 
-# Scripts and style sheets beside a source may be part of it; see lib/base/embed.h.
-.SECONDEXPANSION:
-$(BUILD)/%.o: %.c $$(if $$(findstring tests/,$$*),,$$(wildcard $$(addprefix $$(*D)/*.,sh py css js)))
+$(BUILD)/%.o: %.c
 	@mkdir -p $(@D)
-	$(call step,CC,$<)$(CC) $(CPPFLAGS) $(MODULE_CFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
+	$(call step,CC,$<)$(COMPILE) -MMD -MP -c $< -o $@
 
 $(ARCHIVE): $(OBJECTS)
 	@rm -f $@
@@ -126,7 +135,6 @@ $(BUILD)/ordeal-ssh: $(SSH_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libssh2) -o $@
 
 $(BUILD)/orchestrator/reports/html/report_html.o: override CPPFLAGS += -DDYGRAPHS='"$(DYGRAPHS)"'
-$(BUILD)/orchestrator/reports/html/report_html.o: $(wildcard $(DYGRAPHS))
 
 # The commit is part of the version. Its file changes only when the commit does.
 COMMIT ?= $(or $(shell git describe --always --abbrev=8 --exclude='*' --dirty=.dirty 2>/dev/null),unknown)
@@ -135,8 +143,6 @@ $(BUILD)/commit: FORCE
 $(BUILD)/lib/base/version.o: $(BUILD)/commit
 $(BUILD)/lib/base/version.o: private override CPPFLAGS += -DORDEAL_COMMIT='"$(COMMIT)"'
 FORCE:
-
-$(BUILD)/orchestrator/deploy/agents.o: packaging/ordeald.service
 
 $(BUILD)/ordeal-s3: $(S3_OBJECTS) $(ARCHIVE)
 	$(LINK) $^ $(MODULE_LIBS) $(shell $(PKG_CONFIG) --libs libcurl) -o $@

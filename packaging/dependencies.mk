@@ -7,6 +7,16 @@
 # make s3             build the S3 server for topologies/lab-archive-s3.yaml; requires Go
 # make exporters      install Prometheus and its exporters for the tests of the alerting rules; requires Go
 
+# $(call compiler_kind,COMMAND) is gcc from GCC 16 on, clang from clang 22 on, and otherwise empty.
+compiler_kind = $(shell echo __clang_major__ __GNUC__ | $(1) -E -P - 2>/dev/null | \
+	awk '$$1 + 0 >= 22 { print "clang" } $$2 + 0 >= 16 { print "gcc" }')
+# Debian 12 and 13 have no package of GCC 16, so the last choice is clang-22, which is then installed.
+if_suitable = $(if $(call compiler_kind,$(1)),$(1))
+ifeq ($(origin CC),default)
+CC := $(or $(call if_suitable,cc),$(call if_suitable,gcc-16),$(call if_suitable,clang),clang-22)
+endif
+DEBIAN_CLANG := $(filter clang-22,$(CC))
+
 # Everything that comes from outside, in one place: packages of Debian 12 and later, by name.
 # Only LLVM is named with its version; of the others, each host gets those of its own release.
 DEBIAN_RELEASE := $(shell sed -n 's/^VERSION_CODENAME=//p' /etc/os-release 2>/dev/null)
@@ -19,13 +29,13 @@ PACKAGES_LAB := postgresql xfsprogs kmod openssl procps pgbouncer pgbackrest
 PACKAGES_RUN := $(sort $(PACKAGES_LIBRARIES) $(PACKAGES_AGENT) $(PACKAGES_AGENT_OPTIONAL) $(PACKAGES_ORCHESTRATOR) \
 	$(PACKAGES_LAB) util-linux)
 PACKAGES_LOOPBACK := postgresql pgbackrest procps util-linux
-PACKAGES_BUILD := build-essential pkg-config libpq-dev libjansson-dev libyaml-dev libssl-dev \
-	libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs check \
-	libnetfilter-queue-dev libmnl-dev
+PACKAGES_BUILD := $(strip build-essential $(DEBIAN_CLANG)) pkg-config libpq-dev libjansson-dev libyaml-dev \
+	libssl-dev libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs \
+	check libnetfilter-queue-dev libmnl-dev
 PACKAGES_DOCS := mkdocs python3-pymdownx libjs-lunr
 PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap gnupg iptables keepalived lz4 prometheus python3 \
 	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd util-linux-extra \
-	xz-utils $(PACKAGES_DOCS)
+	xz-utils $(PACKAGES_DOCS) $(if $(DEBIAN_CLANG),libclang-rt-22-dev llvm-22)
 PACKAGES_ALERTS := faketime prometheus prometheus-node-exporter prometheus-postgres-exporter victoria-metrics
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \
@@ -36,10 +46,10 @@ PACKAGES_VM := qemu-system-x86 dmsetup
 PACKAGES_NEWER := debootstrap patchelf
 PACKAGES_DEB := debhelper
 PACKAGES_LINTIAN := lintian
-PACKAGES_ARM64 := gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
+# clang takes the linker and libgcc from Debian's cross compiler.
+PACKAGES_ARM64 := clang-22 gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
 PACKAGES_LINT := git clang-22 clang-format-22 clang-tidy-22 python3-clang-22 universal-ctags shellcheck pyflakes3
-FUZZ_CLANG := clang
-PACKAGES_FUZZ := $(FUZZ_CLANG) libclang-rt-dev llvm python3 brotli lz4 xz-utils zstd
+PACKAGES_FUZZ := clang-22 libclang-rt-22-dev llvm-22 python3 brotli lz4 xz-utils zstd
 
 # Other versions of PostgreSQL, from conda-forge or Debian 13, in a directory that outlives the tree.
 POSTGRES_VERSIONS := 13 14 15 16 17 18
@@ -60,10 +70,10 @@ PATRONI_PACKAGE := patroni[etcd3,psycopg3]
 PATRONI := $(PATRONI_PACKAGE)==4.1.6
 PATRONI_FOLDER := /var/cache/ordeal/patroni
 
-# No newer than in Ubuntu 22.04 and RHEL 9: the compiler, the C library with the kernel's headers, and
-# OpenSSL from conda-forge; the other libraries from Debian 11.
+# No newer than in Ubuntu 22.04 and RHEL 9: the C library with the kernel's headers, and OpenSSL, from
+# conda-forge, whose GCC builds against them; the other libraries from Debian 11.
 OLDEST_GLIBC := 2.34
-OLDEST_TOOLS := gcc_impl_linux-64=11 sysroot_linux-64=$(OLDEST_GLIBC) openssl=3.0.0
+OLDEST_TOOLS := gcc_impl_linux-64=16 sysroot_linux-64=$(OLDEST_GLIBC) openssl=3.0.0
 OLDEST_RELEASE := bullseye
 # A tarball that is built on this release runs with OLDEST_GLIBC.
 PORTABLE_RELEASE := bookworm

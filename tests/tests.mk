@@ -18,7 +18,7 @@
 # make fuzz           run each fuzz target for FUZZ_SECONDS=180, with sanitizers; accepts T=
 # make vm             test in a virtual machine with cgroup v2, device-mapper and NVMe; accepts CASES=
 # make arm64          cross-compile into build-arm64/
-# make oldest         build into build-oldest/ with the oldest supported compiler and libraries
+# make oldest         build into build-oldest/ with the oldest supported libraries
 # make screenshots    make the pictures in docs/ again, from runs on a lab
 #
 # T=PATTERN               with check, check-full, unit or coverage: only the matching tests, fast or not
@@ -49,7 +49,7 @@ kill_objects = $(foreach source,$(1),$(if $(filter $(source),$(KILL_SOURCES)),$(
 
 $(KILL)/%.o: %.c
 	@mkdir -p $(@D)
-	$(call step,CC,$< (kill points))$(CC) $(CPPFLAGS) -DORDEAL_KILL_POINTS $(MODULE_CFLAGS) $(CFLAGS) -MMD -MP -c $< -o $@
+	$(call step,CC,$< (kill points))$(COMPILE) -DORDEAL_KILL_POINTS -MMD -MP -c $< -o $@
 
 $(KILL)/libordeal.a: $(call kill_objects,$(SOURCES))
 	@rm -f $@
@@ -177,7 +177,7 @@ endif
 # The table is printed even if a test fails.
 coverage:
 	@$(MAKE) --no-print-directory check COVERAGE=yes; status=$$?; \
-	tests/coverage/report build-coverage && exit $$status
+	tests/coverage/report build-coverage $(if $(filter gcc,$(COMPILER)),gcov,llvm-cov-22 gcov) && exit $$status
 
 check-versions: deps
 	@PACKAGES="$(PACKAGES_TEST)" scripts/install-packages

@@ -6,8 +6,8 @@ FUZZ_TARGETS := $(patsubst tests/fuzz/fuzz_%.c,%,$(wildcard tests/fuzz/fuzz_*.c)
 FUZZ_SELECTED := $(foreach target,$(FUZZ_TARGETS),$(if $(if $(T),$(findstring $(T),$(target)),all),$(target)))
 FUZZ_PROGRAMS := $(FUZZ_SELECTED:%=$(BUILD)/tests/fuzz/fuzz_%)
 # Without the optimizer no function is inlined, so that tests/fuzz/run finds each in the coverage.
-# Warnings are left to the build with gcc.
-FUZZ_SETTINGS := BUILD=build-fuzz CC=$(FUZZ_CLANG) SAN=fuzzer-no-link,address,undefined OPTIMISE=-O0 \
+# Warnings are left to the ordinary build.
+FUZZ_SETTINGS := BUILD=build-fuzz CC=clang-22 SAN=fuzzer-no-link,address,undefined OPTIMISE=-O0 \
 	CFLAGS='-w -fno-sanitize-recover=all'
 
 .PHONY: fuzz fuzz-build fuzz-programs

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: fast
 # The lint base advances only over checked files. In a repository of its own, whose one rule lists
-# the files that it gets and rejects the word "wrong".
+# the files that it gets and rejects the word "wrong". It stops at a line that begins with "not run".
 set -euo pipefail
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -27,6 +27,7 @@ echo '#include "outer.h"' | tee {1..12}.c >/dev/null
 cat >tests/lint/run <<'END'
 #!/bin/sh -e
 tests/lint/changes files >../checked
+! xargs grep -h '^not run' <../checked || exit 0
 ! xargs grep -x wrong <../checked
 END
 chmod +x tests/lint/run
@@ -42,6 +43,9 @@ for rules in .clang-tidy tests/lint/run; do
 done
 
 before=$(tests/lint/base)
+echo 'not run: a rule' >apart.c
+commit
+! tests/lint/base advance && [ "$(tests/lint/base)" = "$before" ] || fail "the base advanced although a rule was not run"
 echo wrong >apart.c
 commit
 ! tests/lint/base advance && [ "$(tests/lint/base)" = "$before" ] || fail "the base advanced over a finding"

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# Every program is compiled and linked with Debian's hardening flags. A warning stops the build only
-# on request, and not because a user's pipeline sets CI.
+# Every program is compiled and linked with hardening flags. A warning stops the build only on
+# request, and not because a user's pipeline sets CI.
 set -euo pipefail
 
 for program in "$1"/ordeal "$1"/ordeald "$1"/ordeal-{guardian,http,queue,redfish,s3,ssh}; do
@@ -13,9 +13,14 @@ for program in "$1"/ordeal "$1"/ordeald "$1"/ordeal-{guardian,http,queue,redfish
     readelf -W --dyn-syms "$program" | grep __stack_chk_fail >/dev/null
 done
 
-compile=$(env -i PATH="$PATH" CI=true make -nB build/lib/base/file.o)
-for wanted in -fstack-protector-strong -fstack-clash-protection -Wformat=2 \
-    -D_FORTIFY_SOURCE=2 '-fcf-protection|-mbranch-protection'; do
+# The compiler's macros tell what is in effect, whether it got -fhardened or the parts of that.
+compile=$(env -i PATH="$PATH" CI=true make -snB build/lib/base/file.o | sed -n 's/ -MMD .*//p')
+macros=$($compile -dM -E -x c /dev/null)
+for wanted in __SSP_STRONG__ '_FORTIFY_SOURCE [23]' __PIE__ '__CET__|__ARM_FEATURE_BTI_DEFAULT'; do
+    grep -qE "define ($wanted)" <<<"$macros" || { echo "$wanted is not defined by: $compile" && exit 1; }
+done
+for wanted in -Wformat=2 -fstrict-flex-arrays=3 '-fhardened|-fstack-clash-protection' \
+    '-fhardened|-ftrivial-auto-var-init=zero'; do
     grep -qE -e "$wanted" <<<"$compile" || { echo "$wanted is not in: $compile" && exit 1; }
 done
 [[ $compile != *-Werror* ]] || { echo "a warning would stop: $compile" && exit 1; }

@@ -18,7 +18,7 @@ arm64:
 	@PACKAGES="$(PACKAGES_BUILD) $(PACKAGES_ARM64)" scripts/install-packages
 	@tests/portability/unpack-packages $(ARM64_FOLDER) $(DEBIAN_RELEASE) arm64 libc6-dev $(TARGET_LIBRARIES)
 	@$(MAKE) $(JOBS) --no-print-directory $(GOALS) SAN= BUILD=build-arm64 AR=aarch64-linux-gnu-ar \
-		CC='aarch64-linux-gnu-gcc --sysroot=$(ARM64_FOLDER)' \
+		CC='clang-22 --target=aarch64-linux-gnu --gcc-toolchain=/usr --sysroot=$(ARM64_FOLDER)' \
 		PKG_CONFIG='$(call pkg_config_in,$(ARM64_FOLDER),aarch64-linux-gnu)' \
 		EMULATOR='qemu-aarch64 -L $(ARM64_FOLDER)'
 

@@ -10,17 +10,17 @@
 . tests/support/bare_host.sh
 
 DEBIAN_RELEASE=sid host_up
-expect 0 in_host apt-get install -y --no-install-recommends make git clang
+expect 0 in_host apt-get install -y --no-install-recommends make git clang-22
 git clone --quiet . "$host/root/clone" # lint needs the history
 git diff --binary HEAD | git -C "$host/root/clone" apply --allow-empty --index
 
 case_demo() {
     expect 0 in_clone demo WERROR=1
-    expect 0 in_clone -s -j"$(nproc)" CC=clang BUILD=build-clang WERROR=1
+    expect 0 in_clone -s -j"$(nproc)" CC=clang-22 BUILD=build-clang WERROR=1
     expect 0 in_host /root/clone/build-clang/ordeal lab up --name "$lab"
     expect 0 in_host /root/clone/build-clang/ordeal run primary-kill
     expect 0 in_host /root/clone/build-clang/ordeal lab down
-    in_host dpkg-query -W -f 'table: ${Package} ${Version}\n' gcc clang libc6 postgresql pgbackrest
+    in_host dpkg-query -W -f 'table: ${Package} ${Version}\n' gcc clang-22 libc6 postgresql pgbackrest
 }
 
 case_check() {

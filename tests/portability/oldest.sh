@@ -3,11 +3,11 @@
 # tier: soak
 # takes: 100 s
 # limit: 1800 s
-# With a compiler and libraries no newer than those of Ubuntu 22.04 and RHEL 9, everything builds
-# without a warning, and the tests of what uses these libraries pass, as does the main job.
+# With libraries no newer than those of Ubuntu 22.04 and RHEL 9, everything builds without a
+# warning, and the tests of what uses these libraries pass, as does the main job.
 . tests/portability/common "$1"
 command -v micromamba >/dev/null || skip "micromamba is not installed"
-[ "$(uname -m)" = x86_64 ] || skip "the old compiler is for x86-64"
+[ "$(uname -m)" = x86_64 ] || skip "the old libraries are for x86-64"
 
 build_for oldest
 for program in "$work"/usr/lib/ordeal/ordeal*; do

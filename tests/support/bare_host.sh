@@ -28,6 +28,10 @@ host_up() {
     cp -a "$bare/." "$host"
     cp /etc/resolv.conf /etc/hosts "$host/etc"
     apt-config dump Acquire::Check-Valid-Until >"$host/etc/apt/apt.conf.d/validity"
+    # debootstrap leaves out the security suite, which is the only one of Debian 12 that has clang-22.
+    # shellcheck disable=SC2016
+    apt-get indextargets --format 'deb $(REPO_URI) $(CODENAME) main' "Codename: ${bare##*/bare-}-security" |
+        sort -u >>"$host/etc/apt/sources.list"
     echo force-unsafe-io >"$host/etc/dpkg/dpkg.cfg.d/no-sync"
     printf '#!/bin/sh\nexit 101\n' >"$host/usr/sbin/policy-rc.d" # no service on the shared network
     chmod 755 "$host/usr/sbin/policy-rc.d"
