@@ -20,11 +20,17 @@ else
 fi
 cat "$work/out"
 
-# What the contention is named for, and how soon.
 figures() { grep -ohE "\"$1\": ?[0-9]+" "$run"/*-multixact-contention/journal.ndjson | grep -oE '[0-9]+$' | sort -n; } # NAME
-if [ "$profile" = contention ]; then
+case $profile in
+archive)
+    [ -n "$(find "$run" -name archive.jsonl)" ] || fail "no archive was read"
+    ! grep -rqE --include=journal.ndjson '"through": ?"wal-g"' "$run" || fail "the archive was read like an encrypted one"
+    ;;
+contention) # what it is named for, and how soon
     members=$(figures most_members | tail -n 1)
     [ "$members" -gt 20 ] || fail "multixacts of $members members at most"
     first=$(figures 'first_(offset|member)_reads_ms' | sed -n 1p)
     [ "$first" -gt 0 ] && [ "$first" -le 15000 ] || fail "buffers were first read again after $first ms"
-fi
+    ;;
+degraded) expect 0 "$ordeal" recover -t "$topology" ;; # nothing is left
+esac

@@ -1,23 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 100 s
+# takes: 220 s
 # limit: 1800 s
-# With failover slots, a change stream survives a failover, and reads stay fresh.
-# The soak adds the whole profile `consumers`, and a failover with Patroni's permanent slots.
+# The profile `consumers` passes with failover slots: a change stream survives a failover, and reads stay fresh.
+# A change stream also survives a failover with Patroni's permanent slots.
 . tests/support/lab.sh "$1" "t-consumers-$$"
 . tests/support/outcomes.sh
 installed postgresql-18
-
-case_one_for_each_check() {
-    lab_up -t consumers
-    expect 0 "$ordeal" doctor -t "$topology"
-    run_expecting 0 stream consumer-lag-and-primary-kill
-    check_holds change-stream 'c["verdict"] == "pass"'
-    run_expecting 0 reads stale-standby
-    check_holds reads 'c["verdict"] == "pass"'
-    no_logical_slots || fail "a slot is left"
-}
 
 case_native() {
     documented_lab_up consumers
@@ -37,4 +27,4 @@ case_patroni() {
     ! patronictl show-config | grep 'ordeal_\|^slots' || fail "Patroni's entry is left"
 }
 
-run_cases one-for-each-check + native patroni -- "${@:2}"
+run_cases native patroni -- "${@:2}"

@@ -53,6 +53,7 @@ expect 0 "$ordeal" run "$work/slow.yaml" -t "$topology" -o "$work/slow"
 says 'slow-disk-standby +skipped'
 synchronous "${before/)/, barman)}"
 explore 0 foreign --for 1s --seed 1 --faults node.isolate,process.freeze
+explored 'e["passed"] == e["schedules"] == 1' # the first schedule always runs to its end
 ! grep -q 'target: { role: primary' "$results"/scenarios/*.yaml || fail "a fault on the primary"
 synchronous "$before"
 
