@@ -124,7 +124,7 @@ SCRIPT_PROGRAMS := $(TEST_TOOLS) $(KILL_PROGRAMS) $(BLIND)/ordeald \
 test-programs: $(UNIT_TESTS) $(SCRIPT_PROGRAMS)
 
 # What the tests in SELECTED need; with sanitizers tests/run adds scripts of its own.
-selected-programs: $(PROGRAMS) $(patsubst %.c,$(BUILD)/%,$(filter %.c,$(SELECTED))) \
+selected-programs: $(PROGRAMS) $(REAPER) $(patsubst %.c,$(BUILD)/%,$(filter %.c,$(SELECTED))) \
 	$(if $(SAN)$(filter %.sh,$(SELECTED)),$(SCRIPT_PROGRAMS))
 
 # ---- suites ----
@@ -169,7 +169,6 @@ check:
 else
 check: private SELECTION += NO_LAB='$(NO_LAB)' CI=
 check: private AS_USER = TESTS="$$($(SELECTION) tests/run --list '$(T)')" scripts/as-user $(BUILD)
-check: private ALSO := $(REAPER)
 check: deps
 	$(run_tests)
 endif

@@ -8,7 +8,7 @@
 # A tree without sources, in a directory that only root can enter. Its tests print who ran them.
 tree=$work/tree
 mkdir -p "$tree"/{agents,docs,faults,lib,orchestrator,scenarios,topologies,.github,tests/{unit,lab,unprivileged}}
-cp --parents Makefile LICENSE .ci/run packaging/*.mk tests/*.mk tests/*/*.mk tests/run tests/support/environment.sh \
+cp --parents Makefile LICENSE .ci/run packaging/*.mk tests/*.mk tests/*/*.mk tests/run tests/support/{environment.sh,end-leftovers} \
     scripts/{check-host,as-user,install-packages} "$tree"
 install -D -t "$tree/build/tests/support/tools" "$1/tests/support/tools/reaper"
 add_script() { # PATH TIER COMMAND

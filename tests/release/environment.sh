@@ -19,7 +19,8 @@ is_clean() { # FILE with the output of env
     grep -qx AWS_EC2_METADATA_DISABLED=true "$1" || fail "the metadata service may be asked"
 }
 
-cp --parents tests/run tests/support/environment.sh "$work"
+cp --parents tests/run tests/support/{environment.sh,end-leftovers} "$work"
+install -D -t "$work/build/tests/support/tools" "$1/tests/support/tools/reaper"
 mkdir "$work/tests/unit"
 printf '#!/bin/bash\n# tier: unit\nunset TEST_PROXIES\nenv >seen\n' | install /dev/stdin "$work/tests/unit/probe.sh"
 expect 0 as_caller env -C "$work" tests/run build
