@@ -6,16 +6,23 @@
 set -euo pipefail
 . tests/support/assertions.sh
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+export group=/sys/fs/cgroup/freezer/ordeal-test-$$
+trap 'rm -rf "$work"; [ ! -d "$group" ] || rmdir "$group"' EXIT
 
 cp --parents tests/run tests/support/{environment.sh,end-leftovers} "$work"
 install -D -t "$work/build/tests/support/tools" "$1/tests/support/tools/reaper"
 cd "$work"
 add_test() { printf '#!/bin/bash\n# tier: unit\n%s\n' "$2" | install -D /dev/stdin "tests/unit/$1.sh"; } # NAME COMMAND
 
-# As a server does, the daemon has a session of its own, and nothing of the test's environment.
-# shellcheck disable=SC2016 # expanded by the daemon
-add_test daemon 'env -i setsid -f sh -c "sleep 600 & echo \$\$ \$! >pids; wait"'
+# As a server does, the daemon has a session of its own, and nothing of the test's environment. Where this
+# user may use the freezer of cgroup v1, it is frozen too, as after a test of a freeze that has failed.
+# shellcheck disable=SC2016 # expanded by the test
+add_test daemon 'mkfifo started
+    env -i setsid -f sh -c "sleep 600 & echo \$\$ \$! >started; wait"
+    cat started >pids
+    mkdir "$group" || exit 0
+    for pid in $(<pids); do echo "$pid" >"$group/cgroup.procs"; done
+    echo FROZEN >"$group/freezer.state"'
 add_test ending 'sleep 1 &'
 add_test skipped 'echo reason; exit 77'
 add_test late $'# limit: 3 s\nsetsid -w sh -c "sleep 5; touch ended"' # SIGTERM does not reach that session
