@@ -18,7 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/timestamp.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/os/container.h"
 #include "lib/os/own_process.h"
 #include "lib/os/program_output.h"
@@ -43,8 +43,7 @@ struct summary {
     int64_t since_s;
     void *timelines; /* a tree of tsearch() */
     bool keeps_all;
-    size_t count;
-    struct wal_file *all;
+    LIST_OF(struct wal_file) all;
     struct archive_list_reply reply;
 };
 
@@ -100,7 +99,7 @@ static void consider(struct summary *summary, const char *object, int64_t writte
         return;
     memcpy(file.name, base, length);
     if (summary->keeps_all)
-        ARRAY_APPEND(summary->arena, summary->all, summary->count, file);
+        *LIST_ADD(summary->arena, summary->all) = file;
     struct timeline *timeline = timeline_of(summary, &file);
     if (written_s < timeline->oldest.written_s)
         timeline->oldest = file;
@@ -151,12 +150,12 @@ static bool continues(const char *before, const char *name, uint64_t segment_byt
 
 static void append_ranges(struct summary *summary, uint64_t segment_bytes)
 {
-    struct wal_file *all = summary->all;
+    struct wal_file *all = summary->all.items;
 
-    if (summary->count > 1)
-        qsort(all, summary->count, sizeof *all, by_name);
-    for (size_t first = 0, i = 0; i < summary->count; i++) {
-        if (i + 1 < summary->count && continues(all[i].name, all[i + 1].name, segment_bytes))
+    if (summary->all.count > 1)
+        qsort(all, summary->all.count, sizeof *all, by_name);
+    for (size_t first = 0, i = 0; i < summary->all.count; i++) {
+        if (i + 1 < summary->all.count && continues(all[i].name, all[i + 1].name, segment_bytes))
             continue;
         LIST_ADD(summary->arena, summary->reply.ranges, all[first].name, all[i].name);
         first = i + 1;

@@ -21,8 +21,8 @@
 #include "lib/base/log.h"
 #include "lib/base/owned.h"
 #include "lib/base/text.h"
-#include "lib/data/array.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/os/own_process.h"
 #include "lib/os/work.h"
 #include "lib/pg/newest_object.h"
@@ -57,8 +57,7 @@ static enum status list_folder(const struct scan *scan, const char *below, int d
         if (name[0] == '.' || object_precedes(name, scan->request->first))
             continue;
         if (entry->d_type != DT_DIR && scan_wants(scan, name))
-            ARRAY_APPEND(arena, listing->items, listing->count,
-                         arena_printf(arena, "%s%s", below, name));
+            LIST_ADD(arena, *listing, arena_printf(arena, "%s%s", below, name));
         else if (entry->d_type == DT_DIR && depth < DEPTH_MAX)
             TRY(list_folder(scan, arena_printf(arena, "%s%s/", below, name), depth + 1, listing,
                             err));
@@ -102,7 +101,7 @@ static enum status list_store(const struct scan *scan, struct listing *listing, 
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
         line[strcspn(line, "\n")] = '\0';
         if (scan_wants(scan, line))
-            ARRAY_APPEND(arena, listing->items, listing->count, arena_strdup(arena, line));
+            LIST_ADD(arena, *listing, arena_strdup(arena, line));
     }
     if (file == NULL || ferror(file))
         return error_system(err, "could not read %s", download_path(arena, scan));
@@ -286,7 +285,7 @@ static enum status add_names(struct listing *names, const char *text, uint64_t b
     snprintf(name, sizeof name, "%s", text);
     if (!wal_name_parse(name, bytes, &timeline, &first) || text[WAL_NAME_SIZE - 1] != '-' ||
         !wal_name_parse(text + WAL_NAME_SIZE, bytes, &last_timeline, &last)) {
-        ARRAY_APPEND(names->arena, names->items, names->count, text);
+        LIST_ADD(names->arena, *names, text);
         return check_name(text, err);
     }
     if (timeline != last_timeline || last < first ||
@@ -295,7 +294,7 @@ static enum status add_names(struct listing *names, const char *text, uint64_t b
                          "archive.scan: %s is not a valid range of WAL segments", text);
     for (uint64_t i = 0; i <= (last - first) / bytes; i++) {
         wal_name(timeline, first + i * bytes, bytes, name);
-        ARRAY_APPEND(names->arena, names->items, names->count, arena_strdup(names->arena, name));
+        LIST_ADD(names->arena, *names, arena_strdup(names->arena, name));
     }
     return STATUS_OK;
 }

@@ -11,6 +11,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/os/work.h"
 #include "lib/pg/pg.h"
 #include "lib/pg/unpack.h"
@@ -100,20 +101,11 @@ static const struct wal_segment *open_before(const struct scan *scan, const char
 
     if (!wal_name_parse(name, scan->segment_bytes, &timeline, &lsn))
         return NULL;
-    for (size_t i = scan->open_count; i-- > 0;)
-        if (scan->open[i].lsn + scan->segment_bytes == lsn && scan->open[i].timeline <= timeline)
-            return &scan->open[i];
+    for (size_t i = scan->open.count; i-- > 0;)
+        if (scan->open.items[i].lsn + scan->segment_bytes == lsn &&
+            scan->open.items[i].timeline <= timeline)
+            return &scan->open.items[i];
     return NULL;
-}
-
-static void keep_open(struct scan *scan, const struct wal_segment *segment)
-{
-    if (scan->open_count == scan->open_room) {
-        size_t room = 2 * scan->open_room + 1;
-        scan->open = arena_grow(scan->arena, scan->open, scan->open_room, room, sizeof *scan->open);
-        scan->open_room = room;
-    }
-    scan->open[scan->open_count++] = *segment;
 }
 
 static json_t *named(json_t *line, const char *object)
@@ -153,7 +145,7 @@ static json_t *examine_segment(struct scan *scan, const char *object, const char
     if (status != STATUS_OK)
         return problem_of(scan, object, &error);
     if (segment.owed > 0)
-        keep_open(scan, &segment);
+        *LIST_ADD(scan->arena, scan->open) = segment;
     json_t *line = describe(&segment);
     json_object_set_new(line, "crc", json_integer(wal_segment_sum(&segment, scan->content)));
     return named(line, object);

@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "agents/core/method.h"
+#include "lib/data/list.h"
 #include "lib/pg/wal_segment.h"
 
 enum { SCAN_HISTORY_MAX = 65536, SCAN_POLL_MS = 200 };
@@ -21,8 +22,7 @@ struct scan {
     json_t *intact;    /* by name: true, or false if any object of that name is wrong */
     int64_t settle_ns; /* until then a wrong object is read again; 0 before the first one */
     struct arena *arena;
-    size_t open_count, open_room;
-    struct wal_segment *open; /* whole ones whose last record goes on in the next file */
+    LIST_OF(struct wal_segment) open; /* whole ones whose last record goes on in the next file */
 };
 
 /* The name of the segment or history file that an object holds. */

@@ -2,22 +2,26 @@
 #include "agents/verify/row_map.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "lib/base/arena.h"
+#include "lib/data/list.h"
+#include "lib/data/room.h"
 
 enum { WORD_BITS = 64, WORDS_MAX = 16 * 1024 * 1024, CLIENTS_MAX = 65536 };
 
 struct client {
     uint64_t id, rows; /* of each of its tokens */
+    struct room room;
     size_t words;
     uint64_t *bits; /* seq * rows + row - 1 */
 };
 
 struct row_map {
     struct arena *arena;
-    size_t count, room, words;
+    size_t count, words;
     uint64_t rows;
-    struct client *clients; /* by id */
+    struct client *items; /* by id */
 };
 
 struct row_map *row_map_new(void)
@@ -47,19 +51,16 @@ static struct client *client_of(struct row_map *map, const struct journal_row *r
 {
     const struct client wanted = {.id = row->client, .rows = (uint64_t) row->rows};
     struct client *found =
-        map->count > 0 ? bsearch(&wanted, map->clients, map->count, sizeof wanted, by_id) : NULL;
+        map->count > 0 ? bsearch(&wanted, map->items, map->count, sizeof wanted, by_id) : NULL;
 
     if (found != NULL || map->count == CLIENTS_MAX)
         return found;
-    if (map->count == map->room) {
-        map->room = 2 * map->room + 16;
-        map->clients = arena_grow(map->arena, map->clients, map->count, map->room, sizeof wanted);
-    }
-    size_t at = map->count++;
-    for (; at > 0 && map->clients[at - 1].id > wanted.id; at--)
-        map->clients[at] = map->clients[at - 1];
-    map->clients[at] = wanted;
-    return &map->clients[at];
+    size_t at = map->count;
+    LIST_ADD(map->arena, *map);
+    for (; at > 0 && map->items[at - 1].id > wanted.id; at--)
+        map->items[at] = map->items[at - 1];
+    map->items[at] = wanted;
+    return &map->items[at];
 }
 
 static bool make_room(struct row_map *map, struct client *client, uint64_t seq)
@@ -69,12 +70,13 @@ static bool make_room(struct row_map *map, struct client *client, uint64_t seq)
     uint64_t needed = (seq + 1) * client->rows / WORD_BITS + 1;
     if (client->bits != NULL && needed <= client->words)
         return true;
-    if (map->words + 2 * needed > WORDS_MAX)
+    uint64_t more = needed - client->words;
+    if (map->words + 2 * more > WORDS_MAX)
         return false;
-    client->bits =
-        arena_grow(map->arena, client->bits, client->words, 2 * needed, sizeof *client->bits);
-    client->words = 2 * needed;
-    map->words += client->words; /* an arena keeps what has become too small */
+    client->bits = room_for(&client->room, map->arena, needed, sizeof *client->bits);
+    memset(client->bits + client->words, 0, more * sizeof *client->bits);
+    client->words = needed;
+    map->words += 2 * more; /* a room is larger than what it holds */
     return true;
 }
 
@@ -115,8 +117,8 @@ bool row_map_is_whole(const struct row_map *map)
     uint64_t rows = 0;
 
     for (size_t i = 0; i < map->count; i++)
-        for (uint64_t seq = 0; seq < capacity_of(&map->clients[i]); seq++)
-            rows += has_token(&map->clients[i], seq) ? map->clients[i].rows : 0;
+        for (uint64_t seq = 0; seq < capacity_of(&map->items[i]); seq++)
+            rows += has_token(&map->items[i], seq) ? map->items[i].rows : 0;
     return rows == map->rows;
 }
 
@@ -124,7 +126,7 @@ void row_map_each(const struct row_map *map,
                   void (*visit)(void *argument, uint64_t client, uint64_t seq), void *argument)
 {
     for (size_t i = 0; i < map->count; i++)
-        for (uint64_t seq = 0; seq < capacity_of(&map->clients[i]); seq++)
-            if (has_token(&map->clients[i], seq))
-                visit(argument, map->clients[i].id, seq);
+        for (uint64_t seq = 0; seq < capacity_of(&map->items[i]); seq++)
+            if (has_token(&map->items[i], seq))
+                visit(argument, map->items[i].id, seq);
 }

@@ -7,8 +7,8 @@
 #include "faults/manager.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/data/array.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
@@ -132,7 +132,7 @@ static enum status find_beside(struct arena *arena, const char *name, pid_t neig
                                        : container_shares_pids(pid, neighbor)) &&
             process_identify(pid, &id, NULL) == STATUS_OK && runs(pid, name) &&
             !is_init(pid, name) && process_user(pid, &user))
-            ARRAY_APPEND(arena, found.items, found.count, id);
+            *LIST_ADD(arena, found) = id;
     }
     if (found.count == 0) {
         error_set(err, STATUS_NOT_FOUND, "no %s process is running on this node", name);
@@ -226,7 +226,7 @@ static struct daemon_processes related_to(struct arena *arena, const struct daem
 
     for (size_t i = 0; i < all->count && postmaster != 0; i++)
         if (related(all->items[i].pid, postmaster))
-            ARRAY_APPEND(arena, chosen.items, chosen.count, all->items[i]);
+            *LIST_ADD(arena, chosen) = all->items[i];
     return chosen;
 }
 

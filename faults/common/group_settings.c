@@ -7,7 +7,7 @@
 #include "faults/common/group_unit.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 #include "lib/pg/pg_processes.h"
@@ -48,7 +48,7 @@ enum status group_settings_record(struct arena *arena, const char *controller, c
         struct group_setting setting = settings[i];
 
         TRY(group_settings_get(arena, controller, group, setting.file, &setting.prior, err));
-        ARRAY_APPEND(arena, ret_cgroup->settings.items, ret_cgroup->settings.count, setting);
+        *LIST_ADD(arena, ret_cgroup->settings) = setting;
     }
     return STATUS_OK;
 }

@@ -9,7 +9,7 @@
 
 #include "faults/common/daemons.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/container.h"
 
@@ -40,7 +40,7 @@ static bool has_others(const struct networks *known)
 static void add(struct arena *arena, struct networks *networks, pid_t pid)
 {
     if (is_in_another(networks, pid))
-        ARRAY_APPEND(arena, networks->items, networks->count, pid);
+        LIST_ADD(arena, *networks, pid);
 }
 
 struct networks networks_find(struct arena *arena, const char *manager, const char *data_directory)
@@ -48,7 +48,7 @@ struct networks networks_find(struct arena *arena, const char *manager, const ch
     const char *const names[] = {"etcd", "consul", "haproxy", "pgbouncer", manager, NULL};
     struct networks networks = {0};
 
-    ARRAY_APPEND(arena, networks.items, networks.count, 0);
+    LIST_ADD(arena, networks, 0);
     if (!has_others(&networks))
         return networks;
     add(arena, &networks, container_of(data_directory));

@@ -6,7 +6,7 @@
 #include "faults/common/daemons.h"
 #include "faults/common/process_set.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/container.h"
 
@@ -23,7 +23,7 @@ static enum status add_service(struct arena *arena, const char *program, pid_t p
         postmaster != 0 && strcmp(unit_name_of(arena, "", postmaster), service.unit.name) == 0;
     if (pid == postmaster && !service.main)
         return STATUS_OK;
-    ARRAY_APPEND(arena, services->items, services->count, service);
+    *LIST_ADD(arena, *services) = service;
     return STATUS_OK;
 }
 

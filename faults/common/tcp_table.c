@@ -8,7 +8,7 @@
 
 #include "faults/common/tcp_probe.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 
 enum { LOCAL = 1, REMOTE = 2, STATE = 3, UID = 7, INODE = 9, FIELDS, WORD_DIGITS = 8 };
 
@@ -71,7 +71,7 @@ static enum status read_file(struct arena *arena, pid_t network, bool ipv6, stru
         if (!parse_line(line, &socket))
             continue;
         socket.network = network;
-        ARRAY_APPEND(arena, table->items, table->count, socket);
+        *LIST_ADD(arena, *table) = socket;
     }
     return STATUS_OK;
 }

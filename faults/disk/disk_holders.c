@@ -19,7 +19,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/kernel/proc.h"
 #include "lib/pg/pg_processes.h"
 
@@ -34,7 +34,7 @@ struct search {
     struct arena *arena;
     const char *point;
     size_t count;
-    struct hold *holds;
+    struct hold *items;
 };
 
 /* ---- the holds of a process ---- */
@@ -44,7 +44,7 @@ static void add_hold(struct search *search, pid_t pid, const char *link, const c
     struct hold hold = {pid, arena_strdup(search->arena, link),
                         arena_strdup(search->arena, target)};
 
-    ARRAY_APPEND(search->arena, search->holds, search->count, hold);
+    *LIST_ADD(search->arena, *search) = hold;
 }
 
 static void add_link(struct search *search, pid_t pid, const char *link)
@@ -103,7 +103,7 @@ static const char *describe(const struct search *search)
     size_t named = 0;
 
     for (size_t i = 0; i < search->count && named < NAMED_MAX; i++) {
-        const struct hold *hold = &search->holds[i];
+        const struct hold *hold = &search->items[i];
         struct proc_stat process;
 
         if ((i > 0 && hold[-1].pid == hold->pid) || !proc_stat(hold->pid, &process))
@@ -204,9 +204,9 @@ static void drop_harmless(const struct fault_context *context, struct search *se
     size_t kept = 0;
 
     for (size_t i = 0; i < search->count; i++)
-        if (is_in_force(&search->holds[i], search->point) &&
-            !ends_with_volume(&known, search->holds[i].pid))
-            search->holds[kept++] = search->holds[i];
+        if (is_in_force(&search->items[i], search->point) &&
+            !ends_with_volume(&known, search->items[i].pid))
+            search->items[kept++] = search->items[i];
     search->count = kept;
 }
 

@@ -14,7 +14,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 
@@ -140,7 +140,7 @@ static enum status add_setting(struct arena *arena, enum disk_limit limit, const
     setting.line = (struct group_setting){.file = is_first() ? limits[limit].file : "io.max",
                                           .prior = text_of(arena, limit, disk, now),
                                           .value = text_of(arena, limit, disk, setting.per_second)};
-    ARRAY_APPEND(arena, record->settings.items, record->settings.count, setting);
+    *LIST_ADD(arena, record->settings) = setting;
     return STATUS_OK;
 }
 
@@ -164,8 +164,7 @@ enum status disk_limits_apply(const struct disk_limits *record, struct error *er
     struct group_settings cgroup = {.controller = record->controller, .group = record->group};
 
     for (size_t i = 0; i < record->settings.count; i++)
-        ARRAY_APPEND(arena, cgroup.settings.items, cgroup.settings.count,
-                     record->settings.items[i].line);
+        *LIST_ADD(arena, cgroup.settings) = record->settings.items[i].line;
     TRY(group_unit_apply(&cgroup, record->settings.items[0].disk, err));
     return group_settings_write(&cgroup, err);
 }

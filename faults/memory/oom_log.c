@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
 #include "lib/kernel/kmsg.h"
 #include "lib/os/cgroup_values.h"
 #include "lib/os/container.h"
@@ -152,9 +151,8 @@ enum status oom_log_read(struct arena *arena, const struct oom_query *query,
         if (record.sequence < query->position ||
             !take_line(&reading, record.message, &kill, &place))
             continue;
-        places = array_extend(arena, places, count, sizeof place);
-        places[count] = place;
-        ARRAY_APPEND(arena, kills, count, kill);
+        places = arena_append(arena, places, count, sizeof place, &place);
+        kills = arena_append(arena, kills, count++, sizeof kill, &kill);
     }
     int64_t unplaced = count_unplaced(query, places, count);
     for (size_t i = 0; i < count; i++)

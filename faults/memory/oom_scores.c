@@ -12,7 +12,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/os/cgroup.h"
 
 enum { NEVER = -1000, PASSES = 10 }; /* OOM_SCORE_ADJ_MIN of linux/oom.h */
@@ -71,7 +71,7 @@ static void add(struct arena *arena, struct oom_scores *scores, struct process_i
 {
     const struct oom_score score = {.id = recorded_id_of(id), .value = value, .prior = prior};
 
-    ARRAY_APPEND(arena, scores->processes.items, scores->processes.count, score);
+    *LIST_ADD(arena, scores->processes) = score;
 }
 
 /* A process with the score 0 before and after is not listed: there may be thousands. */

@@ -9,7 +9,7 @@
 #include "faults/network/partition_rules.h"
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 
 #define DEVICES "/sys/class/net/"
 #define CONTAINER_PORT "veth" /* how Docker and Podman begin the name */
@@ -47,21 +47,22 @@ void bridges_record(const struct fault_context *context, struct partition *parti
         return;
     struct arena *arena = context->arena;
     struct bridges *bridges = arena_alloc(arena, sizeof *bridges);
-    const char *own = networks_device_of(arena, partition->address), **outer = NULL;
-    size_t count = 0;
+    const char *own = networks_device_of(arena, partition->address);
+    struct texts outer = {0};
     glob_t ports = {0};
 
-    ARRAY_APPEND(arena, outer, count, own != NULL ? own : "lo");
+    LIST_ADD(arena, outer, own != NULL ? own : "lo");
     glob(DEVICES "*/brif/*", 0, NULL, &ports);
     for (size_t i = 0; i < ports.gl_pathc; i++) {
         const char *path = ports.gl_pathv[i] + strlen(DEVICES);
         const char *bridge = arena_strndup(arena, path, strcspn(path, "/"));
 
-        if (strstr(path, "/brif/" CONTAINER_PORT) == NULL && strcmp(bridge, outer[count - 1]) != 0)
-            ARRAY_APPEND(arena, outer, count, bridge);
+        if (strstr(path, "/brif/" CONTAINER_PORT) == NULL &&
+            strcmp(bridge, outer.items[outer.count - 1]) != 0)
+            LIST_ADD(arena, outer, bridge);
     }
     globfree(&ports);
-    bridges->outer = (struct texts){count, outer};
+    bridges->outer = outer;
     partition->bridges = bridges;
     partition->bridge_table = context->container_data != NULL && cuts_local_dcs(partition);
 }

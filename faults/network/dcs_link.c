@@ -9,8 +9,8 @@
 #include "faults/common/tcp_table.h"
 #include "faults/network/partition.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 
 enum { PROBE_MS = 300 };
 
@@ -117,8 +117,8 @@ void dcs_link_write_exemption(int port, bool input, struct buffer *script)
 struct connections {
     size_t cut, spared, unknown; /* spared: to a node that is not among the peers */
     const char *remark;
-    size_t doubts; /* their address does not tell whether they stay on this host */
-    struct tcp_probe *probes;
+    /* Their address does not tell whether they stay on this host. */
+    LIST_OF(struct tcp_probe) doubts;
 };
 
 static bool leads_to_peer(const struct tcp_socket *socket, const struct partition *record)
@@ -172,7 +172,7 @@ static void count_connection(struct arena *arena, const struct partition *record
     else if (!local && leads_to_any(socket, record->dcs_link->known))
         seen->spared++;
     else if (!local && record->bridges != NULL)
-        ARRAY_APPEND(arena, seen->probes, seen->doubts, probe);
+        *LIST_ADD(arena, seen->doubts) = probe;
     else
         count_unknown(arena, host, seen);
 }
@@ -190,10 +190,10 @@ static enum status count_connections(struct arena *arena, const struct partition
             !(socket->network != 0 && tcp_socket_is_local(socket) &&
               tcp_socket_is_among(socket, etcd)))
             count_connection(arena, record, socket, seen);
-    TRY(tcp_probe_all(seen->probes, seen->doubts, PROBE_MS, err));
-    for (size_t i = 0; i < seen->doubts; i++) {
-        if (seen->probes[i].outcome == TCP_CONNECTED)
-            count_unknown(arena, seen->probes[i].address, seen);
+    TRY(tcp_probe_all(seen->doubts.items, seen->doubts.count, PROBE_MS, err));
+    for (size_t i = 0; i < seen->doubts.count; i++) {
+        if (seen->doubts.items[i].outcome == TCP_CONNECTED)
+            count_unknown(arena, seen->doubts.items[i].address, seen);
         else
             seen->cut++;
     }

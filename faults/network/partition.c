@@ -20,7 +20,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 
 enum { PROBE_MS = 300, SCRIPT_MAX = 256 * 1024, PRIORITY = -450 };
 
@@ -205,7 +205,7 @@ static size_t rules_expected(const struct partition *partition)
 static void append_peer(const struct fault_context *context, struct partition *partition,
                         struct partition_peer peer)
 {
-    ARRAY_APPEND(context->arena, partition->peers.items, partition->peers.count, peer);
+    *LIST_ADD(context->arena, partition->peers) = peer;
 }
 
 static enum status add_peer(const struct fault_context *context, const char *name,

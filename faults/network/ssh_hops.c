@@ -9,8 +9,8 @@
 #include "faults/common/tcp_probe.h"
 #include "faults/common/tcp_table.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 
 enum { GENERATIONS = 3 }; /* sshd, a shell, and the `nc` of a ProxyCommand */
 
@@ -49,9 +49,8 @@ bool ssh_hops_include(const struct ssh_hops *ssh, const char *client, const char
 static void add(struct arena *arena, struct ssh_hops *ssh, struct ssh_hop hop)
 {
     if (is_valid(hop) && !ssh_hops_include(ssh, hop.client, hop.server, (int) hop.port))
-        ARRAY_APPEND(
-            arena, ssh->hops.items, ssh->hops.count,
-            hop_of(arena_strdup(arena, hop.client), arena_strdup(arena, hop.server), hop.port));
+        *LIST_ADD(arena, ssh->hops) =
+            hop_of(arena_strdup(arena, hop.client), arena_strdup(arena, hop.server), hop.port);
 }
 
 /* --- this node as a jump host ---------------------------------------------------------------- */

@@ -9,6 +9,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/list.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/container.h"
 #include "lib/os/container_data.h"
@@ -139,7 +140,8 @@ static bool begins_page(const char *line, const char *end)
     return mark != NULL && mark < end;
 }
 
-static void take_line(const char *line, const char *end, struct wal_pages *pages)
+static void take_line(struct arena *arena, const char *line, const char *end,
+                      struct wal_pages *pages)
 {
     static const char mark[] = "blkref #", heap[] = "rmgr: Heap";
     bool of_table = strncmp(line, heap, strlen(heap)) == 0;
@@ -154,20 +156,11 @@ static void take_line(const char *line, const char *end, struct wal_pages *pages
         page.anew |= first && begins;
         struct wal_page *known = find_page(pages, &page);
         if (known == NULL) {
-            known = &pages->items[pages->count++];
+            known = LIST_ADD(arena, *pages);
             *known = page;
         }
         known->of_table |= of_table;
     }
-}
-
-static size_t count_references(const char *text)
-{
-    size_t count = 0;
-
-    for (const char *at = text; (at = strstr(at, "blkref #")) != NULL; at++)
-        count++;
-    return count;
 }
 
 /* ", lsn: 0/35BE850, prev": the position of the last record that has one. */
@@ -186,12 +179,9 @@ static void take_position(struct arena *arena, const char *text, struct wal_page
 
 void wal_pages_parse(struct arena *arena, const char *text, struct wal_pages *pages)
 {
-    size_t room = pages->count + count_references(text) + 1;
-
-    pages->items = arena_grow(arena, pages->items, pages->count, room, sizeof *pages->items);
     for (const char *line = text; *line != '\0';) {
         const char *end = line + strcspn(line, "\n");
-        take_line(line, end, pages);
+        take_line(arena, line, end, pages);
         line = end + (*end == '\n');
     }
     take_position(arena, text, pages);

@@ -22,8 +22,8 @@
 #include "lib/base/clock.h"
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 
 enum { TEXT_MAX = 200 };
 
@@ -154,7 +154,7 @@ static enum status add_settings(struct arena *arena, json_t *list, const json_t 
         json_object_set(setting, "before", json_object_get(now, "value"));
         json_object_set(setting, "shown", json_object_get(now, "shown"));
         TRY(fault_read_struct(arena, changed_setting_schema(), setting, &change, err));
-        ARRAY_APPEND(arena, record->settings.items, record->settings.count, change);
+        *LIST_ADD(arena, record->settings) = change;
     }
     return STATUS_OK;
 }

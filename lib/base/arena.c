@@ -2,6 +2,7 @@
 #include "lib/base/arena.h"
 
 #include <errno.h>
+#include <search.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,8 +32,15 @@ struct adopted {
     void (*release)(void *object);
 };
 
+/* An array that arena_append() made. */
+struct growing {
+    uintptr_t address;
+    size_t count, capacity;
+};
+
 struct arena {
     struct block *blocks;
+    void *growing; /* a tree of tsearch() */
     struct adopted *adopted;
 };
 
@@ -61,12 +69,17 @@ struct arena *arena_new(void)
     return checked(calloc(1, sizeof(struct arena)));
 }
 
+static void keep(void *)
+{
+}
+
 void arena_free(struct arena *arena)
 {
     if (arena == NULL)
         return;
     for (struct adopted *adopted = arena->adopted; adopted != NULL; adopted = adopted->next)
         adopted->release(adopted->object);
+    tdestroy(arena->growing, keep);
     for (struct block *block = arena->blocks; block != NULL;) {
         struct block *next = block->next;
         free(block);
@@ -140,14 +153,46 @@ char *arena_hex(struct arena *arena, const unsigned char *bytes, size_t count)
     return text;
 }
 
-void *arena_grow(struct arena *arena, const void *old, size_t old_count, size_t new_count,
-                 size_t size)
+static void *copy_with_room(struct arena *arena, const void *items, size_t count, size_t capacity,
+                            size_t size)
 {
-    void *memory = arena_array(arena, new_count, size);
+    void *memory = arena_array(arena, capacity, size);
 
-    if (old_count > 0)
-        memcpy(memory, old, old_count * size);
+    if (count > 0)
+        memcpy(memory, items, count * size);
     return memory;
+}
+
+void *arena_copy(struct arena *arena, const void *items, size_t count, size_t size)
+{
+    return copy_with_room(arena, items, count, count + 1, size);
+}
+
+static int by_address(const void *left, const void *right)
+{
+    uintptr_t one = ((const struct growing *) left)->address,
+              other = ((const struct growing *) right)->address;
+
+    return (one > other) - (one < other);
+}
+
+void *arena_append(struct arena *arena, const void *items, size_t count, size_t size,
+                   const void *item)
+{
+    struct growing **found =
+        tfind(&(struct growing){.address = (uintptr_t) items}, &arena->growing, by_address);
+    struct growing *array = found != NULL ? *found : NULL;
+
+    if (array == NULL || array->count != count || count + 1 == array->capacity) {
+        array = arena_alloc(arena, sizeof *array);
+        array->capacity = 2 * count + 2;
+        array->address = (uintptr_t) copy_with_room(arena, items, count, array->capacity, size);
+        checked(tsearch(array, &arena->growing, by_address));
+    }
+    if (item != NULL)
+        memcpy((char *) array->address + count * size, item, size);
+    array->count = count + 1;
+    return (void *) array->address;
 }
 
 void arena_adopt(struct arena *arena, void *object, void (*release)(void *object))

@@ -13,6 +13,7 @@
 #include <stddef.h>
 
 #include "lib/base/error.h"
+#include "lib/data/list.h"
 
 struct arena;
 
@@ -26,9 +27,16 @@ char *arena_strndup(struct arena *arena, const char *text, size_t length);
 char *arena_printf(struct arena *arena, const char *format, ...) PRINTF_LIKE(2, 3);
 /* The bytes as lower-case hexadecimal digits. */
 char *arena_hex(struct arena *arena, const unsigned char *bytes, size_t count);
-/* An array of old_count items grown to new_count; the old memory stays until arena_free(). */
-void *arena_grow(struct arena *arena, const void *old, size_t old_count, size_t new_count,
-                 size_t size);
+/* A copy of the items, followed by a zeroed one. */
+void *arena_copy(struct arena *arena, const void *items, size_t count, size_t size);
+/*
+ * Returns an array with the `count` items, then `item` (zeros for NULL), then a zeroed one. That is
+ * `items` itself if this function made it in this arena, with exactly that count and with room
+ * left. Any other array is copied, so it may be static or shared. Prefer LIST_ADD(), which has
+ * types.
+ */
+void *arena_append(struct arena *arena, const void *items, size_t count, size_t size,
+                   const void *item);
 /*
  * Let the arena own what is not its memory (a json_t, a PGresult): arena_free() calls
  * `release(object)`, the last one given first, before any memory goes.

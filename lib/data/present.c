@@ -4,7 +4,6 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
 #include "lib/data/ledger.h"
 
 /*
@@ -143,7 +142,8 @@ static void read_range(struct parser *parser)
         if (!behind(range.client, range.first, last->client, last->last))
             fail(parser, "the ranges are out of order");
     }
-    ARRAY_APPEND(parser->arena, parser->ranges, present->range_count, range);
+    parser->ranges =
+        arena_append(parser->arena, parser->ranges, present->range_count++, sizeof range, &range);
     parser->tokens += range.last - range.first + 1;
 }
 
@@ -164,7 +164,7 @@ static void read_odd(struct parser *parser)
         if (!behind(odd.client, odd.seq, last->client, last->seq))
             fail(parser, "the \"odd\" lines are out of order");
     }
-    ARRAY_APPEND(parser->arena, parser->odd, present->odd_count, odd);
+    parser->odd = arena_append(parser->arena, parser->odd, present->odd_count++, sizeof odd, &odd);
     parser->tokens++;
 }
 

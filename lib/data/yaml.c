@@ -11,7 +11,6 @@
 #include "lib/base/path.h"
 #include "lib/base/units.h"
 #include "lib/base/utf8.h"
-#include "lib/data/array.h"
 
 enum { TEXT_MAX = 2048, SETTINGS_BYTES_MAX = 64 * 1024 };
 
@@ -19,7 +18,7 @@ enum { TEXT_MAX = 2048, SETTINGS_BYTES_MAX = 64 * 1024 };
 
 static void add_error(struct yaml_errors *errors, char *text)
 {
-    ARRAY_APPEND(errors->arena, errors->texts, errors->count, text);
+    errors->texts = arena_append(errors->arena, errors->texts, errors->count++, sizeof text, &text);
 }
 
 void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const char *format, ...)

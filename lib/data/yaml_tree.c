@@ -8,7 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/text.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/data/yaml_source.h"
 
 enum { DEPTH_MAX = 32, ITEMS_MAX = 10000, VALUES_MAX = 100000, BYTES_MAX = 4 * 1024 * 1024 };
@@ -31,8 +31,7 @@ struct reader {
     struct yaml_errors *errors;
     struct extent extent; /* so far */
     json_t *anchor_index; /* name -> position in anchors */
-    struct anchor *anchors;
-    size_t anchor_count;
+    LIST_OF(struct anchor) anchors;
     bool failed;
 };
 
@@ -75,13 +74,9 @@ static void add_item(struct reader *reader, struct yaml_node *node, struct yaml_
             FAIL(reader, node, "too many entries: a list or mapping may have %d", ITEMS_MAX);
         return;
     }
-    node->items = array_extend(reader->arena, node->items, node->count, sizeof(struct yaml_node *));
-    node->items[node->count] = value;
-    if (node->kind == YAML_MAPPING) {
-        node->keys =
-            array_extend(reader->arena, node->keys, node->count, sizeof(struct yaml_node *));
-        node->keys[node->count] = key;
-    }
+    node->items = arena_append(reader->arena, node->items, node->count, sizeof value, &value);
+    if (node->kind == YAML_MAPPING)
+        node->keys = arena_append(reader->arena, node->keys, node->count, sizeof key, &key);
     node->count++;
 }
 
@@ -212,7 +207,7 @@ static void drop_nulls(struct reader *reader, struct yaml_node *mapping)
         first++;
     if (first == mapping->count)
         return;
-    struct yaml_node *written = arena_grow(reader->arena, mapping, 1, 1, sizeof *mapping);
+    struct yaml_node *written = arena_copy(reader->arena, mapping, 1, sizeof *mapping);
     mapping->written = written;
     mapping->count = 0;
     for (size_t i = 0; i < written->count; i++)
@@ -283,11 +278,9 @@ static void add_anchor(struct reader *reader, const char *name, struct yaml_node
                        struct extent extent)
 {
     node->anchored = true;
-    reader->anchors =
-        array_extend(reader->arena, reader->anchors, reader->anchor_count, sizeof *reader->anchors);
-    reader->anchors[reader->anchor_count] = (struct anchor){node, extent};
+    LIST_ADD(reader->arena, reader->anchors, node, extent);
     json_object_set_new_nocheck(reader->anchor_index, name,
-                                json_integer((json_int_t) reader->anchor_count++));
+                                json_integer((json_int_t) reader->anchors.count - 1));
 }
 
 static struct yaml_node *read_alias(struct reader *reader, const yaml_event_t *event, int depth)
@@ -297,11 +290,11 @@ static struct yaml_node *read_alias(struct reader *reader, const yaml_event_t *e
     struct yaml_node *node = node_at(reader->arena, YAML_SCALAR, event->start_mark);
     const struct yaml_node place = *node;
 
-    if (index == NULL || reader->anchors == NULL) {
+    if (index == NULL || reader->anchors.items == NULL) {
         FAIL(reader, node, "alias *%s needs an anchor &%s that ends before it", name, name);
         return node;
     }
-    struct anchor anchor = reader->anchors[json_integer_value(index)];
+    struct anchor anchor = reader->anchors.items[json_integer_value(index)];
     *node = *anchor.node;
     node->line = place.line;
     node->column = place.column;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/kernel/proc.h"
 
 enum { MOUNT_FIELDS_BEFORE = 6 };
@@ -67,16 +67,17 @@ enum status mounts_of(struct arena *arena, pid_t pid, struct mount_entry **ret_m
                                         : arena_printf(arena, "/proc/%d/mountinfo", (int) pid);
     OWNED_FILE FILE *file = fopen(path, "re");
     OWNED_MEMORY char *line = NULL;
-    struct mount_entry *mounts = NULL, mount;
-    size_t capacity = 0, count = 0;
+    LIST_OF(struct mount_entry) mounts = {0};
+    struct mount_entry mount;
+    size_t capacity = 0;
 
     if (file == NULL)
         return error_system(err, "could not open %s", path);
     while (getline(&line, &capacity, file) > 0)
         if (parse_mount(arena_strdup(arena, line), &mount))
-            ARRAY_APPEND(arena, mounts, count, mount);
-    *ret_mounts = mounts;
-    *ret_count = count;
+            *LIST_ADD(arena, mounts) = mount;
+    *ret_mounts = mounts.items;
+    *ret_count = mounts.count;
     return STATUS_OK;
 }
 
@@ -85,9 +86,9 @@ size_t swaps_read(struct arena *arena, struct swap_area **ret_areas)
 {
     OWNED_FILE FILE *file = fopen("/proc/swaps", "re");
     OWNED_MEMORY char *line = NULL;
-    size_t capacity = 0, count = 0;
+    LIST_OF(struct swap_area) areas = {0};
+    size_t capacity = 0;
 
-    *ret_areas = NULL;
     for (bool heading = true; file != NULL && getline(&line, &capacity, file) > 0;
          heading = false) {
         char *words[5], *copy = arena_strdup(arena, line), *rest = NULL;
@@ -96,8 +97,8 @@ size_t swaps_read(struct arena *arena, struct swap_area **ret_areas)
             words[i] = strtok_r(i == 0 ? copy : NULL, " \t\n", &rest);
         if (heading || words[4] == NULL)
             continue;
-        struct swap_area area = {unescape(words[0]), words[1], words[2], words[4]};
-        ARRAY_APPEND(arena, *ret_areas, count, area);
+        LIST_ADD(arena, areas, unescape(words[0]), words[1], words[2], words[4]);
     }
-    return count;
+    *ret_areas = areas.items;
+    return areas.count;
 }

@@ -11,7 +11,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/kernel/proc.h"
 
 static int64_t number_after(const char *text, const char *label, int base)
@@ -74,29 +74,31 @@ struct proc_work proc_work_of_tree(pid_t root)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_DIR DIR *proc = proc_open();
-    struct proc_stat *others = NULL, *tree = NULL, one;
-    size_t other_count = 0, tree_count = 0;
+    LIST_OF(struct proc_stat) others = {0}, tree = {0};
+    struct proc_stat one;
     struct proc_work work = {0};
 
     for (pid_t pid, self = getpid(); (pid = proc_next(proc)) != 0;) {
         if (pid == self || !proc_stat(pid, &one))
             continue;
         if (pid == root)
-            ARRAY_APPEND(arena, tree, tree_count, one);
+            *LIST_ADD(arena, tree) = one;
         else
-            ARRAY_APPEND(arena, others, other_count, one);
+            *LIST_ADD(arena, others) = one;
     }
-    for (size_t i = 0; i < tree_count; i++) {
+    for (size_t i = 0; i < tree.count; i++) {
         char text[512] = "";
 
-        proc_read(tree[i].pid, "io", text, sizeof text);
+        proc_read(tree.items[i].pid, "io", text, sizeof text);
         work.bytes += number_after(text, "rchar:", 10) + number_after(text, "wchar:", 10);
-        if (proc_reads_directory(tree[i].pid) ||
-            (strcmp(tree[i].name, "postgres") == 0 && proc_waits_for_fsync(tree[i].pid)))
-            work.sync_cpu_ns += proc_cpu_ns(tree[i].pid);
-        for (size_t k = 0; k < other_count; k++)
-            if (others[k].parent == tree[i].pid && !streams_wal(&tree[i], &others[k]))
-                ARRAY_APPEND(arena, tree, tree_count, others[k]);
+        if (proc_reads_directory(tree.items[i].pid) ||
+            (strcmp(tree.items[i].name, "postgres") == 0 &&
+             proc_waits_for_fsync(tree.items[i].pid)))
+            work.sync_cpu_ns += proc_cpu_ns(tree.items[i].pid);
+        for (size_t k = 0; k < others.count; k++)
+            if (others.items[k].parent == tree.items[i].pid &&
+                !streams_wal(&tree.items[i], &others.items[k]))
+                *LIST_ADD(arena, tree) = others.items[k];
     }
     return work;
 }

@@ -10,7 +10,6 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_hierarchy.h"
@@ -155,7 +154,7 @@ enum status cgroup_members_in(struct arena *arena, const char *controller, const
     if (members == NULL)
         return error_system(err, "could not open %s", name);
     while (fscanf(members, "%d", &pid) == 1)
-        ARRAY_APPEND(arena, pids, count, pid);
+        pids = arena_append(arena, pids, count++, sizeof pid, &pid);
     *ret_pids = pids;
     *ret_count = count;
     return STATUS_OK;

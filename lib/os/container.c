@@ -25,7 +25,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/quote.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/kernel/mounts.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/container_data.h"
@@ -444,8 +444,8 @@ enum status container_check_result(const char *output, struct error *err)
 struct container_entry {
     pid_t pid;
     uid_t user;
-    gid_t group, *groups;
-    size_t group_count;
+    gid_t group;
+    LIST_OF(gid_t) groups;
 };
 
 enum status container_open(struct arena *arena, pid_t container, bool or_host,
@@ -458,7 +458,7 @@ enum status container_open(struct arena *arena, pid_t container, bool or_host,
     entry->group = (gid_t) strtoul(status_line(container, "\nGid:", text), NULL, 10);
     for (const char *word = strtok_r(status_line(container, "\nGroups:", text), " \t", &rest);
          word != NULL; word = strtok_r(NULL, " \t", &rest))
-        ARRAY_APPEND(arena, entry->groups, entry->group_count, (gid_t) strtoul(word, NULL, 10));
+        LIST_ADD(arena, entry->groups, (gid_t) strtoul(word, NULL, 10));
     if (!process_user(container, &entry->user) || !(or_host || container_holds(container)))
         return error_set(err, STATUS_NOT_FOUND, "the container of PostgreSQL is not running");
     if (entry->user == 0)
@@ -505,7 +505,7 @@ bool container_join(pid_t container)
 
 bool container_become_user(const struct container_entry *entry)
 {
-    return setgroups(entry->group_count, entry->groups) == 0 && setgid(entry->group) == 0 &&
+    return setgroups(entry->groups.count, entry->groups.items) == 0 && setgid(entry->group) == 0 &&
            setuid(entry->user) == 0 && prctl(PR_SET_DUMPABLE, 0L, 0L, 0L, 0L) == 0 &&
            prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0;
 }

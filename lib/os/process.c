@@ -23,7 +23,6 @@
 #include "lib/os/container.h"
 #include "lib/os/own_process.h"
 #include "lib/os/owner.h"
-#include "lib/os/process.h"
 #include "lib/os/program_output.h"
 #include "lib/os/reaper.h"
 #include "lib/os/sandbox.h"

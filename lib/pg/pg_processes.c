@@ -16,7 +16,7 @@
 
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/kernel/proc.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
@@ -234,7 +234,7 @@ static void keep(struct search *search, struct pg_process process)
 {
     struct pg_processes *found = &search->found;
 
-    ARRAY_APPEND(search->arena, found->items, found->count, process);
+    *LIST_ADD(search->arena, *found) = process;
     if (process.class == PG_POSTMASTER) {
         found->items[found->count - 1] = found->items[0];
         found->items[0] = process;

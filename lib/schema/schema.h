@@ -19,7 +19,7 @@
  *     LSN        uint64_t                              struct opt_lsn; "" is absent, too
  *     ONE_OF(w)  enum w                                0, which is none of the words
  *     SET_OF(w)  unsigned, 1 << word for each one      0
- *     TEXTS      struct texts                          empty
+ *     TEXTS      struct texts                          empty; `items` is NULL
  *     VALUES     struct values                         empty
  *     VALUE_LIST the same, of an array                 empty
  *     ANY        the same, of any type                 empty
@@ -42,30 +42,11 @@
 
 #include "lib/base/arena.h"
 #include "lib/base/buffer.h"
+#include "lib/data/texts.h"
 #include "lib/schema/values.h"
 
-struct texts {
-    size_t count;
-    const char *const *items; /* ends with NULL, like an argv; NULL if the member is absent */
-};
-
-/* Iterates over anything with `count` and `items`; `item` is a pointer. */
-#define EACH(item, list)                                                                           \
-    for (__typeof__((list).items[0]) *item = (list).items;                                         \
-         item != NULL && item < (list).items + (list).count; item++)
-
-/* Appends an item, by its initializers, to a LIST or TEXTS that only this macro has filled. */
-#define LIST_ADD(arena, list, ...)                                                                 \
-    ((list).items =                                                                                \
-         schema_append(arena, (list).items, (list).count++, sizeof(__typeof__(*(list).items)),     \
-                       &(__typeof__(*(list).items)){__VA_ARGS__}))
-const void *schema_append(struct arena *arena, const void *items, size_t count, size_t size,
-                          const void *item);
 /* The `items` of a list that is present, but empty. */
 extern const void *const schema_no_items;
-/* `argv` ends with NULL. The result is absent if `argv` is NULL. */
-struct texts texts_of_argv(const char *const *argv);
-bool texts_has(struct texts texts, const char *text);
 /* The arena takes `array`, whose items are strings. */
 struct texts texts_of_json(struct arena *arena, json_t *array);
 
@@ -150,8 +131,8 @@ MUST_CHECK enum status schema_load(struct arena *arena, const struct schema *sch
  */
 json_t *schema_write(const struct schema *schema, const void *in);
 /* The same for a pointer to a struct NAME, and for its designated initializers. */
-#define JSON_FROM(name, pointer) schema_write(name##_schema(), (const struct name *){pointer})
-#define JSON_OF(name, ...) schema_write(name##_schema(), &(const struct name){__VA_ARGS__})
+#define JSON_FROM(name, pointer) schema_write(name##_schema(), (const struct name *) {pointer})
+#define JSON_OF(name, ...) schema_write(name##_schema(), &(const struct name) {__VA_ARGS__})
 /* Sets a member that is JSON already, in its place; returns `object`. Takes `value` or NULL. */
 json_t *schema_with(json_t *object, const char *key, json_t *value);
 /* The value of a ONE_OF for this text; 0 if it is none of the words. */

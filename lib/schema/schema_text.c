@@ -330,15 +330,12 @@ static const char *select_object(struct object *object, const struct key *name, 
 static const char *select_list(const struct target *list, const char *at)
 {
     const struct schema_field field = {.type = SCHEMA_A, .of = list->field->of};
-    size_t count = 0, room = 0, size = field.of()->size;
+    size_t count = 0, size = field.of()->size;
     bool by_name = *at == '{';
     char closing = by_name ? '}' : ']', *items = NULL;
 
     for (at = skip_blanks(at + 1); at != NULL && *at != closing; count++) {
-        if (count == room) {
-            room = 2 * room + 1;
-            items = arena_grow(list->reader->arena, items, count, room, size);
-        }
+        items = arena_append(list->reader->arena, items, count, size, NULL);
         struct target item = {
             &field, items + count * size, {&list->place, NULL, count}, list->reader};
         struct key name = {0};

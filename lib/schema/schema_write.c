@@ -10,33 +10,6 @@
 const void *const schema_no_items = &(const max_align_t){0};
 
 /* The array grows at each power of two. It has room for a zeroed item, which ends a TEXTS. */
-const void *schema_append(struct arena *arena, const void *items, size_t count, size_t size,
-                          const void *item)
-{
-    char *array = (count & (count - 1)) == 0 ? arena_grow(arena, items, count, 2 * count + 2, size)
-                                             : (char *) (uintptr_t) items;
-
-    memcpy(array + count * size, item, size);
-    return array;
-}
-
-struct texts texts_of_argv(const char *const *argv)
-{
-    struct texts texts = {.items = argv};
-
-    while (argv != NULL && argv[texts.count] != NULL)
-        texts.count++;
-    return texts;
-}
-
-bool texts_has(struct texts texts, const char *text)
-{
-    EACH (item, texts)
-        if (strcmp(*item, text) == 0)
-            return true;
-    return false;
-}
-
 struct texts texts_of_json(struct arena *arena, json_t *array)
 {
     return texts_of_argv(json_argv(arena, json_own(arena, array)));

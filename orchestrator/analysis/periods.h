@@ -3,7 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_PERIODS_H
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_PERIODS_H
 
-#include "orchestrator/analysis/room.h"
+#include "lib/data/room.h"
 #include "orchestrator/record/record.h"
 
 enum { STALL_MS = 100 }; /* a heartbeat is due every 50 ms */

@@ -6,7 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "orchestrator/analysis/room.h"
+#include "lib/data/room.h"
 
 struct series {
     struct arena *arena;

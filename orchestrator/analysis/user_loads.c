@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/data/list.h"
 #include "orchestrator/analysis/series.h"
 
 enum counter { TRANSACTIONS, ERRORS, ABORTS, TIMED, LATENCY_SUM };
@@ -235,10 +236,7 @@ struct user_loads user_loads_of(const struct record *record, struct arena *arena
     struct user_loads loads = {0};
 
     RECORD_EACH (record, user_load_start, start) {
-        loads.items =
-            arena_grow(arena, loads.items, loads.count, loads.count + 1, sizeof *loads.items);
-        struct user_load *load = &loads.items[loads.count++];
-        *load = (struct user_load){.name = start->load, .start = start};
+        struct user_load *load = LIST_ADD(arena, loads, .name = start->load, .start = start);
         take_statuses(record, arena, load);
         find_rates(record, load);
         load->problem = problem_of(record, load);

@@ -4,8 +4,9 @@
 #include <string.h>
 
 #include "lib/data/ledger_prefetch.h"
+#include "lib/data/list.h"
 
-enum { FIRST_TABLE = 256, FIRST_CLIENTS = 64 };
+enum { FIRST_TABLE = 256 };
 
 static unsigned walks;
 
@@ -39,7 +40,7 @@ static size_t place_of(const struct walk *walk, uint32_t client)
     size_t mask = walk->table_size - 1;
     size_t place = (client * UINT32_C(2654435761)) & mask;
 
-    while (walk->table[place] != 0 && walk->clients[walk->table[place] - 1].id != client)
+    while (walk->table[place] != 0 && walk->clients.items[walk->table[place] - 1].id != client)
         place = (place + 1) & mask;
     return place;
 }
@@ -55,24 +56,18 @@ static void grow_table(struct walk *walk)
 {
     walk->table_size *= 2;
     walk->table = arena_array(walk->arena, walk->table_size, sizeof *walk->table);
-    for (size_t i = 0; i < walk->client_count; i++)
-        walk->table[place_of(walk, walk->clients[i].id)] = (uint32_t) i + 1;
+    for (size_t i = 0; i < walk->clients.count; i++)
+        walk->table[place_of(walk, walk->clients.items[i].id)] = (uint32_t) i + 1;
 }
 
 static size_t add_client(struct walk *walk, uint32_t client)
 {
-    if (walk->client_count * 2 >= walk->table_size)
+    if (walk->clients.count * 2 >= walk->table_size)
         grow_table(walk);
-    if (walk->client_count == walk->client_room) {
-        size_t room = walk->client_room == 0 ? FIRST_CLIENTS : walk->client_room * 2;
-        walk->clients =
-            arena_grow(walk->arena, walk->clients, walk->client_room, room, sizeof *walk->clients);
-        walk->client_room = room;
-    }
-    size_t slot = walk->client_count++;
-    walk->clients[slot] = (struct walk_client){.id = client, .file = walk->file};
+    size_t slot = walk->clients.count;
+    LIST_ADD(walk->arena, walk->clients, .id = client, .file = walk->file);
     if (walk->at->flags <= LEDGER_DIRECT) /* before its first session, too, it is what it is */
-        walk->clients[slot].role = (enum ledger_role) walk->at->flags;
+        walk->clients.items[slot].role = (enum ledger_role) walk->at->flags;
     walk->table[place_of(walk, client)] = (uint32_t) slot + 1;
     return slot;
 }
@@ -198,7 +193,7 @@ bool walk_next(struct walk *walk)
         return true;
     }
     walk->slot = slot_of(walk, walk->at->client);
-    walk->client = &walk->clients[walk->slot];
+    walk->client = &walk->clients.items[walk->slot];
     if (walk->client->file != walk->file)
         walk->shared++;
     if (walk->at->node == walk->unknown)

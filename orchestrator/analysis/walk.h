@@ -16,6 +16,7 @@
 #define ORDEAL_ORCHESTRATOR_CHECKS_WALK_H
 
 #include "lib/data/ledger_server.h"
+#include "lib/data/list.h"
 #include "orchestrator/record/record.h"
 
 enum { WALK_NODES_MAX = 64 };
@@ -37,9 +38,8 @@ struct walk {
     struct arena *arena;
     size_t node_count;
     const char *nodes[WALK_NODES_MAX];
-    size_t client_count, client_room;
-    struct walk_client *clients; /* moves when it grows: keep slots, not pointers */
-    uint32_t *table;             /* slot + 1 by hash of the client's number */
+    LIST_OF(struct walk_client) clients; /* moves when it grows: keep slots, not pointers */
+    uint32_t *table;                     /* slot + 1 by hash of the client's number */
     size_t table_size;
     uint64_t shared; /* records of a client that stands in two files */
 

@@ -5,6 +5,7 @@
 
 #include "lib/base/redact.h"
 #include "lib/base/utf8.h"
+#include "lib/data/list.h"
 #include "orchestrator/audit/production.h"
 #include "orchestrator/base/hint.h"
 
@@ -72,9 +73,7 @@ static void add(const struct audit *audit, struct audit_finding finding, const c
     if (finding.fix == NULL)
         finding.fix = audit->rule->fix;
     finding.fix = hint_with_topology(arena, finding.fix, audit->facts->topology->file);
-    findings->items =
-        arena_grow(arena, findings->items, findings->count, findings->count + 1, sizeof finding);
-    findings->items[findings->count++] = finding;
+    *LIST_ADD(arena, *findings) = finding;
 }
 
 void audit_found(const struct audit *audit, const char *format, ...)

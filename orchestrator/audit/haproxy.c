@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/units.h"
+#include "lib/data/list.h"
 
 enum { DEFAULT_INTER_MS = 2000, DEFAULT_RISE = 2 };
 
@@ -17,9 +18,9 @@ static const struct server_options built_in = {.inter_ms = DEFAULT_INTER_MS, .ri
 
 static bool is_one_of(struct arena *arena, const char *word, const char *choices)
 {
-    struct text_list list = text_list_words(arena, choices, " ");
+    struct texts list = texts_words(arena, choices, " ");
 
-    return text_list_has(&list, word);
+    return texts_has(list, word);
 }
 
 static bool starts_section(struct arena *arena, const char *keyword)
@@ -39,10 +40,10 @@ static int64_t milliseconds(const char *text)
     return value;
 }
 
-static void read_options(const struct text_list *words, struct server_options *options)
+static void read_options(const struct texts *words, struct server_options *options)
 {
     for (size_t i = 1; i < words->count; i++) {
-        const char *word = words->items[i], *value = text_list_at(words, i + 1);
+        const char *word = words->items[i], *value = texts_at(*words, i + 1);
 
         if (strcmp(word, "check") == 0 || strcmp(word, "no-check") == 0)
             options->check = word[0] == 'c';
@@ -62,7 +63,7 @@ static void read_options(const struct text_list *words, struct server_options *o
 /* "*:5000", "10.0.0.1:5000,:::5000" or ":5000-5010" */
 static bool binds(struct arena *arena, const char *addresses, int64_t port)
 {
-    struct text_list list = text_list_words(arena, addresses, ",");
+    struct texts list = texts_words(arena, addresses, ",");
 
     for (size_t i = 0; i < list.count; i++) {
         const char *colon = strrchr(list.items[i], ':');
@@ -78,21 +79,21 @@ static bool binds(struct arena *arena, const char *addresses, int64_t port)
 }
 
 /* The name of the section that has the servers behind the port, or NULL. */
-static const char *find_backend(struct arena *arena, const struct text_list *lines, int64_t port)
+static const char *find_backend(struct arena *arena, const struct texts *lines, int64_t port)
 {
     const char *backend = NULL;
     bool bound = false;
 
     for (size_t i = 0; i < lines->count; i++) {
-        struct text_list words = text_list_words(arena, lines->items[i], " \t");
-        const char *keyword = text_list_at(&words, 0);
+        struct texts words = texts_words(arena, lines->items[i], " \t");
+        const char *keyword = texts_at(words, 0);
 
         if (starts_section(arena, keyword) && bound)
             break;
         if (starts_section(arena, keyword) || strcmp(keyword, "default_backend") == 0)
-            backend = text_list_at(&words, 1);
+            backend = texts_at(words, 1);
         else if (strcmp(keyword, "bind") == 0)
-            bound = bound || binds(arena, text_list_at(&words, 1), port);
+            bound = bound || binds(arena, texts_at(words, 1), port);
     }
     return bound ? backend : NULL;
 }
@@ -112,14 +113,14 @@ static const char *host_of(struct arena *arena, const char *address)
 }
 
 static void add_server(struct arena *arena, struct haproxy_checks *checks,
-                       const struct text_list *words, struct server_options options)
+                       const struct texts *words, struct server_options options)
 {
-    bool is_template = strcmp(text_list_at(words, 0), "server") != 0;
+    bool is_template = strcmp(texts_at(*words, 0), "server") != 0;
 
     read_options(words, &options);
-    text_list_add(arena,
+    texts_include(arena,
                   options.disabled || options.weightless ? &checks->disabled : &checks->hosts,
-                  host_of(arena, text_list_at(words, is_template ? 3 : 2)));
+                  host_of(arena, texts_at(*words, is_template ? 3 : 2)));
     if (!options.check || options.inter_ms == 0)
         return;
     checks->inter_ms = larger(checks->inter_ms, options.inter_ms);
@@ -128,7 +129,7 @@ static void add_server(struct arena *arena, struct haproxy_checks *checks,
     checks->rise = larger(checks->rise, larger(options.rise, 1));
 }
 
-struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct text_list *lines,
+struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct texts *lines,
                                           int64_t port)
 {
     const char *backend = find_backend(arena, lines, port);
@@ -137,12 +138,12 @@ struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct text
     bool in_defaults = false, in_backend = false;
 
     for (size_t i = 0; i < lines->count && backend != NULL; i++) {
-        struct text_list words = text_list_words(arena, lines->items[i], " \t");
-        const char *keyword = text_list_at(&words, 0);
+        struct texts words = texts_words(arena, lines->items[i], " \t");
+        const char *keyword = texts_at(words, 0);
 
         if (starts_section(arena, keyword)) {
             in_defaults = strcmp(keyword, "defaults") == 0;
-            in_backend = !in_defaults && strcmp(text_list_at(&words, 1), backend) == 0;
+            in_backend = !in_defaults && strcmp(texts_at(words, 1), backend) == 0;
             options = defaults = in_defaults ? built_in : defaults;
         } else if (strcmp(keyword, "default-server") == 0) {
             read_options(&words, in_defaults ? &defaults : &options);
@@ -153,19 +154,19 @@ struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct text
     return checks;
 }
 
-struct text_list haproxy_with_sections(struct arena *arena, const struct text_list *lines)
+struct texts haproxy_with_sections(struct arena *arena, const struct texts *lines)
 {
-    struct text_list all = {0};
+    struct texts all = {0};
     const char *section = "";
 
     for (size_t i = 0; i < lines->count; i++) {
-        struct text_list words = text_list_words(arena, lines->items[i], " \t");
-        const char *line = text_list_join(arena, &words, " ");
+        struct texts words = texts_words(arena, lines->items[i], " \t");
+        const char *line = texts_join(arena, words, " ");
 
-        if (starts_section(arena, text_list_at(&words, 0)))
+        if (starts_section(arena, texts_at(words, 0)))
             section = arena_printf(arena, "%s: ", line);
         else
-            text_list_append(arena, &all, arena_printf(arena, "%s%s", section, line));
+            LIST_ADD(arena, all, arena_printf(arena, "%s%s", section, line));
     }
     return all;
 }

@@ -5,18 +5,18 @@
 
 #include <stdint.h>
 
-#include "orchestrator/base/text_list.h"
+#include "lib/data/texts.h"
 
 struct haproxy_checks {
 
     /* The largest values among the servers behind the port; 0 when none is checked. */
     int64_t inter_ms, fastinter_ms, rise;
-    struct text_list hosts, disabled; /* of the servers that get connections, and of the others */
+    struct texts hosts, disabled; /* of the servers that get connections, and of the others */
 };
 
-struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct text_list *lines,
+struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct texts *lines,
                                           int64_t port);
 /* Each line with its section, as in "listen primary: timeout check 3s". */
-struct text_list haproxy_with_sections(struct arena *arena, const struct text_list *lines);
+struct texts haproxy_with_sections(struct arena *arena, const struct texts *lines);
 
 #endif

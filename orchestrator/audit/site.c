@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/haproxy.h"
 #include "orchestrator/audit/member.h"
@@ -22,12 +23,12 @@ static const struct node_facts_reply *host_of(const struct facts *facts,
     return REPLY_OF(facts->arena, node_facts, node->facts[FACT_HOST].json);
 }
 
-static struct text_list lines_of(struct arena *arena, const struct daemon_config *config)
+static struct texts lines_of(struct arena *arena, const struct daemon_config *config)
 {
-    struct text_list lines = {0};
+    struct texts lines = {0};
 
     EACH (line, config->lines)
-        text_list_append(arena, &lines, *line);
+        LIST_ADD(arena, lines, *line);
     return lines;
 }
 
@@ -92,40 +93,40 @@ static void check_zone(const struct audit *audit, const char *zone)
     size_t dcs = topology_dcs_members(topology), lost_dcs = count_nodes(topology, ROLE_DCS, zone);
     size_t proxies = count_nodes(topology, ROLE_PROXY, NULL);
     int64_t lost = count_voters(facts, zone);
-    struct text_list effects = {0};
+    struct texts effects = {0};
 
     if (lost_dcs > 0 && 2 * lost_dcs >= dcs)
-        text_list_append(facts->arena, &effects,
-                         arena_printf(facts->arena, "no DCS majority (%zu of %zu members)",
-                                      dcs - lost_dcs, dcs));
+        LIST_ADD(facts->arena, effects,
+                 arena_printf(facts->arena, "no DCS majority (%zu of %zu members)", dcs - lost_dcs,
+                              dcs));
     if (topology->endpoint.address != NULL && proxies > 0 &&
         count_nodes(topology, ROLE_PROXY, zone) == proxies)
-        text_list_append(facts->arena, &effects, "no proxy");
+        LIST_ADD(facts->arena, effects, "no proxy");
     if (lost > 0 && lost > site_spare_members(facts))
-        text_list_append(facts->arena, &effects, "too few standbys for a commit");
+        LIST_ADD(facts->arena, effects, "too few standbys for a commit");
     if (effects.count > 0)
         audit_found(audit, "the loss of zone %s would leave %s", zone,
-                    text_list_join(facts->arena, &effects, " and "));
+                    texts_join(facts->arena, effects, " and "));
 }
 
 /* The servers that have no zone or one of the roles `also`, and those that have no agent. */
 static const char *unplaced_text(struct arena *arena, const struct ha *ha, unsigned also)
 {
     const struct topology *topology = ha->topology;
-    struct text_list names = {0};
+    struct texts names = {0};
 
     for (size_t i = 0; i < topology->node_count; i++) {
         const struct topology_node *node = &topology->nodes[i];
 
         if (has_role(node, ROLE_DATABASE | ROLE_DCS | ROLE_PROXY) &&
             (node->zone[0] == '\0' || has_role(node, also)))
-            text_list_append(arena, &names, node->name);
+            LIST_ADD(arena, names, node->name);
     }
     if (lacks_dcs_agent(ha))
-        text_list_append(arena, &names, "the DCS hosts without an agent");
+        LIST_ADD(arena, names, "the DCS hosts without an agent");
     if (lacks_proxy_agent(topology))
-        text_list_append(arena, &names, "what serves the endpoint's address");
-    return names.count > 0 ? text_list_join(arena, &names, ", ") : NULL;
+        LIST_ADD(arena, names, "what serves the endpoint's address");
+    return names.count > 0 ? texts_join(arena, names, ", ") : NULL;
 }
 
 const char *site_spared_text(struct arena *arena, const struct ha *ha)
@@ -140,12 +141,12 @@ static void zone_loss(const struct audit *audit)
 {
     const struct facts *facts = audit->facts;
     const char *unknown = unplaced_text(facts->arena, facts->ha, 0);
-    struct text_list zones = {0};
+    struct texts zones = {0};
 
     if (unknown != NULL)
         audit_unchecked(audit, "the topology gives no zone for %s", unknown);
     for (size_t i = 0; i < audit->topology->node_count; i++)
-        text_list_add(facts->arena, &zones, audit->topology->nodes[i].zone);
+        texts_include(facts->arena, &zones, audit->topology->nodes[i].zone);
     for (size_t i = 0; facts->state.primary != NULL && i < zones.count; i++)
         check_zone(audit, zones.items[i]);
 }
@@ -167,7 +168,7 @@ static bool is_host_of(const char *host, const struct topology_node *node)
 }
 
 /* A server of the proxy that is no member's, as far as the topology shows; or NULL. */
-static const char *unknown_host(const struct ha_state *state, const struct text_list *hosts)
+static const char *unknown_host(const struct ha_state *state, const struct texts *hosts)
 {
     for (size_t i = 0; i < hosts->count; i++) {
         bool known = false;
@@ -209,7 +210,7 @@ static void proxy_routes(const struct audit *audit)
         audit_unchecked(audit, "the members are not known");
         return;
     }
-    const struct text_list lines = lines_of(facts->arena, host->haproxy);
+    const struct texts lines = lines_of(facts->arena, host->haproxy);
     const struct haproxy_checks backend =
         haproxy_checks_read(facts->arena, &lines, audit->topology->endpoint.port);
     if (backend.hosts.count + backend.disabled.count == 0) {
@@ -229,10 +230,9 @@ static bool has_proxy(const struct facts *facts)
 
 /* ---- the description ---- */
 
-static void set_lines(struct arena *arena, json_t *services, const char *name,
-                      struct text_list lines)
+static void set_lines(struct arena *arena, json_t *services, const char *name, struct texts lines)
 {
-    json_object_set_new(services, name, json_string(text_list_join(arena, &lines, "\n")));
+    json_object_set_new(services, name, json_string(texts_join(arena, lines, "\n")));
 }
 
 json_t *site_services_json(const struct facts *facts, const struct node_facts *node)
@@ -244,7 +244,7 @@ json_t *site_services_json(const struct facts *facts, const struct node_facts *n
         return json_null();
     json_t *services = json_object();
     if (has_role(node->node, ROLE_PROXY) && host->haproxy != NULL) {
-        const struct text_list lines = lines_of(arena, host->haproxy);
+        const struct texts lines = lines_of(arena, host->haproxy);
 
         set_lines(arena, services, "lines.haproxy", haproxy_with_sections(arena, &lines));
         if (host->haproxy->digest != NULL)

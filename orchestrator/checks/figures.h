@@ -6,7 +6,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_FIGURES_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_FIGURES_H
 
-#include "orchestrator/analysis/room.h"
+#include "lib/data/room.h"
 #include "orchestrator/analysis/samples/conditions.h"
 #include "orchestrator/record/events.h"
 

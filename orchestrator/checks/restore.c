@@ -17,6 +17,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/data/list.h"
 #include "lib/os/program_error.h"
 #include "lib/pg/pg.h"
 #include "orchestrator/analysis/causes.h"
@@ -76,8 +77,7 @@ static size_t bucket_of(const struct restoring *all, int64_t at_ns)
 
 static void note_positions(struct restoring *all)
 {
-    int64_t *begun_ns = NULL;
-    size_t room = 0;
+    LIST_OF(int64_t) begun_ns = {0}; /* by slot */
     struct walk walk;
 
     all->lowest = arena_array(all->arena, all->bucket_count, sizeof *all->lowest);
@@ -87,15 +87,13 @@ static void note_positions(struct restoring *all)
     while (walk_next(&walk)) {
         if (!is_write(&walk))
             continue;
-        if (walk.slot >= room) {
-            begun_ns = arena_grow(all->arena, begun_ns, room, 2 * walk.slot + 16, sizeof *begun_ns);
-            room = 2 * walk.slot + 16;
-        }
+        while (walk.slot >= begun_ns.count)
+            LIST_ADD(all->arena, begun_ns);
         if (walk.at->kind == LEDGER_INTENT)
-            begun_ns[walk.slot] = walk.at->sent_ns;
+            begun_ns.items[walk.slot] = walk.at->sent_ns;
         if (walk.at->kind != LEDGER_OUTCOME || walk.at->lsn == 0)
             continue;
-        uint64_t *lowest = &all->lowest[bucket_of(all, begun_ns[walk.slot])];
+        uint64_t *lowest = &all->lowest[bucket_of(all, begun_ns.items[walk.slot])];
         if (walk.at->lsn < *lowest)
             *lowest = walk.at->lsn;
     }

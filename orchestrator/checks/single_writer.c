@@ -26,7 +26,7 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "orchestrator/analysis/interval.h"
 #include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/analysis/writers/second_writer.h"
@@ -103,7 +103,7 @@ static void add_overlap(struct single_writer *all, size_t early, size_t late)
 {
     const struct overlap overlap = {.early = early, .late = late};
 
-    ARRAY_APPEND(all->arena, all->overlaps.items, all->overlaps.count, overlap);
+    *LIST_ADD(all->arena, all->overlaps) = overlap;
 }
 
 static void find_overlaps(struct single_writer *all)

@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/data/wrap.h"
 #include "lib/os/host_lookup.h"
 #include "orchestrator/base/terminal.h"
@@ -36,13 +37,13 @@ struct init {
 
 /* ---- the command line ---- */
 
-static struct text_list repeated(const struct init *init, const char *option)
+static struct texts repeated(const struct init *init, const char *option)
 {
-    struct text_list values = {0};
+    struct texts values = {0};
     const char *value;
 
     while ((value = invocation_repeated(init->invocation, option, values.count)) != NULL)
-        text_list_append(init->arena, &values, value);
+        LIST_ADD(init->arena, values, value);
     return values;
 }
 
@@ -62,26 +63,25 @@ static enum status read_old(struct init *init, struct error *err)
     return STATUS_OK;
 }
 
-static void add_old_logins(struct init *init, enum topology_role role, struct text_list *logins)
+static void add_old_logins(struct init *init, enum topology_role role, struct texts *logins)
 {
     for (size_t i = 0; init->old != NULL && i < init->old->node_count; i++) {
         const struct topology_node *node = &init->old->nodes[i];
-        bool is_excluded = text_list_has(&init->request.excluded, node->name) ||
-                           text_list_has(&init->request.excluded, node->address);
+        bool is_excluded = texts_has(init->request.excluded, node->name) ||
+                           texts_has(init->request.excluded, node->address);
 
         if ((node->roles & role) != 0 && (role == ROLE_CLIENT || !is_excluded))
-            text_list_add(init->arena, logins, node->ssh);
+            texts_include(init->arena, logins, node->ssh);
     }
 }
 
 static enum status read_hosts(struct init *init, struct error *err)
 {
-    const struct text_list clients = repeated(init, "client");
+    const struct texts clients = repeated(init, "client");
 
     init->request.excluded = repeated(init, "exclude");
     for (size_t i = 0; i < invocation_count(init->invocation); i++)
-        text_list_append(init->arena, &init->request.members,
-                         invocation_argument(init->invocation, i));
+        LIST_ADD(init->arena, init->request.members, invocation_argument(init->invocation, i));
     if (init->request.members.count == 0)
         add_old_logins(init, ROLE_DATABASE, &init->request.members);
     if (init->request.members.count == 0) {
@@ -91,7 +91,7 @@ static enum status read_hosts(struct init *init, struct error *err)
     }
     add_old_logins(init, ROLE_CLIENT, &init->request.clients);
     for (size_t i = 0; i < clients.count; i++)
-        text_list_append(init->arena, &init->request.clients, clients.items[i]);
+        LIST_ADD(init->arena, init->request.clients, clients.items[i]);
     if (init->request.clients.count > 0)
         return files_number(init->invocation, "port", 1, UINT16_MAX, &init->request.port, err);
     error_set(err, STATUS_USAGE, "no client host was given");
@@ -238,12 +238,12 @@ static void summarize_node(struct arena *arena, struct buffer *text,
                            const struct topology_node *node, int name_width)
 {
     const json_t *names = json_own(arena, topology_role_names(node->roles));
-    struct text_list roles = {0};
+    struct texts roles = {0};
 
     for (size_t i = 0; i < json_array_size(names); i++)
-        text_list_append(arena, &roles, json_string_value(json_array_get(names, i)));
+        LIST_ADD(arena, roles, json_string_value(json_array_get(names, i)));
     buffer_printf(text, "  %-*s  %-15s  %s\n", name_width, node->name, node->address,
-                  text_list_join(arena, &roles, ", "));
+                  texts_join(arena, roles, ", "));
 }
 
 static void summarize_cluster(const struct init *init, struct buffer *text)
@@ -265,7 +265,7 @@ static void summarize_cluster(const struct init *init, struct buffer *text)
                   topology->promise.durability, topology->promise.failover_ms / 1000);
 }
 
-static void summarize_list(struct buffer *text, const char *title, const struct text_list *list)
+static void summarize_list(struct buffer *text, const char *title, const struct texts *list)
 {
     if (list->count > 0)
         buffer_printf(text, "\n%s:\n", title);

@@ -32,8 +32,8 @@ static const struct measure *value_in(const struct comparison_round *round, int 
 
 static bool is_listed(const struct comparison *comparison, const char *name)
 {
-    for (size_t i = 0; i < comparison->line_count; i++)
-        if (strcmp(comparison->lines[i].measure.name, name) == 0)
+    for (size_t i = 0; i < comparison->lines.count; i++)
+        if (strcmp(comparison->lines.items[i].measure.name, name) == 0)
             return true;
     return false;
 }
@@ -52,14 +52,11 @@ static bool is_worth_a_line(const struct comparison *comparison, const struct me
 static void list_measures(struct arena *arena, struct comparison *comparison,
                           const struct measures *measures)
 {
-    comparison->lines =
-        arena_grow(arena, comparison->lines, comparison->line_count,
-                   comparison->line_count + measures->count, sizeof *comparison->lines);
     for (size_t i = 0; i < measures->count; i++)
         if (is_wanted(comparison, measures->items[i].name) &&
             is_worth_a_line(comparison, &measures->items[i]) &&
             !is_listed(comparison, measures->items[i].name))
-            comparison->lines[comparison->line_count++].measure = measures->items[i];
+            LIST_ADD(arena, comparison->lines, .measure = measures->items[i]);
 }
 
 static struct paired compare(struct arena *arena, const struct comparison *comparison,
@@ -112,17 +109,17 @@ void comparison_judge(struct arena *arena, struct comparison *comparisons, size_
     for (size_t i = 0; i < count; i++) {
         read_rounds(arena, &comparisons[i]);
         list_wanted(arena, &comparisons[i]);
-        lines += comparisons[i].line_count;
+        lines += comparisons[i].lines.count;
     }
     struct paired *paired = arena_array(arena, lines + 1, sizeof *paired);
     for (size_t i = 0; i < count; i++)
-        for (size_t j = 0; j < comparisons[i].line_count; j++)
-            paired[at++] = compare(arena, &comparisons[i], &comparisons[i].lines[j].measure);
+        for (size_t j = 0; j < comparisons[i].lines.count; j++)
+            paired[at++] = compare(arena, &comparisons[i], &comparisons[i].lines.items[j].measure);
     paired_judge(paired, lines);
     at = 0;
     for (size_t i = 0; i < count; i++)
-        for (size_t j = 0; j < comparisons[i].line_count; j++)
-            comparisons[i].lines[j].paired = paired[at++];
+        for (size_t j = 0; j < comparisons[i].lines.count; j++)
+            comparisons[i].lines.items[j].paired = paired[at++];
 }
 
 /* Of a measure that can be zero: as much as for a ratio, and at least a step. */
@@ -146,8 +143,8 @@ bool comparison_is_blunt(struct arena *arena, const struct comparison *compariso
     struct comparison until_now = *comparison;
 
     read_rounds(arena, &until_now);
-    for (size_t i = 0; i < until_now.line_count; i++) {
-        struct comparison_line line = until_now.lines[i];
+    for (size_t i = 0; i < until_now.lines.count; i++) {
+        struct comparison_line line = until_now.lines.items[i];
 
         line.paired = compare(arena, &until_now, &line.measure);
         if (is_wide(&line))
@@ -194,12 +191,12 @@ static bool is_finding(const struct comparison_line *line, const char *finding)
  */
 static bool is_clear(const struct comparison *comparison)
 {
-    for (size_t i = 0; i < comparison->line_count; i++)
-        if (is_finding(&comparison->lines[i], "unknown") ||
-            is_finding(&comparison->lines[i], "unclear") ||
-            comparison->lines[i].paired.count * 2 < comparison->wished)
+    for (size_t i = 0; i < comparison->lines.count; i++)
+        if (is_finding(&comparison->lines.items[i], "unknown") ||
+            is_finding(&comparison->lines.items[i], "unclear") ||
+            comparison->lines.items[i].paired.count * 2 < comparison->wished)
             return false;
-    return comparison->line_count > 0;
+    return comparison->lines.count > 0;
 }
 
 static int worse_of(int code, int other)
@@ -220,8 +217,8 @@ int comparison_exit_code(const struct comparison *comparison)
 {
     int code = is_clear(comparison) ? EXIT_PASS : EXIT_INCONCLUSIVE;
 
-    for (size_t i = 0; i < comparison->line_count; i++)
-        if (is_finding(&comparison->lines[i], "worse"))
+    for (size_t i = 0; i < comparison->lines.count; i++)
+        if (is_finding(&comparison->lines.items[i], "worse"))
             code = worse_of(code, EXIT_FAIL);
     for (size_t i = 0; i < comparison->round_count; i++)
         for (int server = 0; server < SERVERS; server++) {
@@ -319,8 +316,8 @@ static bool has_settings(const struct comparison *comparison, int server)
 
 static bool has_difference(const struct comparison *comparison)
 {
-    for (size_t i = 0; i < comparison->line_count; i++)
-        if (comparison->lines[i].measure.step > 0)
+    for (size_t i = 0; i < comparison->lines.count; i++)
+        if (comparison->lines.items[i].measure.step > 0)
             return true;
     return false;
 }
@@ -335,14 +332,14 @@ void comparison_text(const struct comparison *comparison, struct buffer *text)
     buffer_printf(text, "%zu of %zu rounds count, seed %" PRId64 ", Ordeal %s\n",
                   comparison->counted, comparison->wished, comparison->seed, ordeal_version);
     put_missing(comparison, text);
-    if (comparison->line_count == 0) {
+    if (comparison->lines.count == 0) {
         buffer_puts(text, "nothing was compared: the rounds that count have no measures\n");
         return;
     }
     buffer_printf(text, "\n%-26s %12s %12s  B / A%s (95 %% confidence interval)\n", "measure", "A",
                   "B", has_difference(comparison) ? ", or B - A" : "");
-    for (size_t i = 0; i < comparison->line_count; i++)
-        put_line(&comparison->lines[i], comparison->counted, text);
+    for (size_t i = 0; i < comparison->lines.count; i++)
+        put_line(&comparison->lines.items[i], comparison->counted, text);
 }
 
 void comparison_table(const struct comparison *comparisons, size_t count, struct buffer *text)
@@ -357,8 +354,8 @@ void comparison_table(const struct comparison *comparisons, size_t count, struct
             buffer_printf(text, "%s\n", settings);
             settings = "";
         }
-        for (size_t j = 0; j < comparisons[i].line_count; j++) {
-            const struct comparison_line *line = &comparisons[i].lines[j];
+        for (size_t j = 0; j < comparisons[i].lines.count; j++) {
+            const struct comparison_line *line = &comparisons[i].lines.items[j];
             if (is_finding(line, "none"))
                 continue;
             buffer_printf(text, "%-36s %-26s ", settings, line->measure.name);
@@ -374,7 +371,7 @@ void comparison_table(const struct comparison *comparisons, size_t count, struct
         }
         if (!differs)
             buffer_printf(text, "%-36s %s\n", settings,
-                          comparisons[i].line_count > 0 ? "nothing" : "not measured");
+                          comparisons[i].lines.count > 0 ? "nothing" : "not measured");
     }
 }
 
@@ -437,8 +434,8 @@ json_t *comparison_json(const struct comparison *comparison)
 
     for (size_t i = 0; i < comparison->round_count; i++)
         json_array_append_new(rounds, round_json(&comparison->rounds[i]));
-    for (size_t i = 0; i < comparison->line_count; i++)
-        json_array_append_new(lines, line_json(&comparison->lines[i]));
+    for (size_t i = 0; i < comparison->lines.count; i++)
+        json_array_append_new(lines, line_json(&comparison->lines.items[i]));
     return json_pack("{s:s, s:s, s:s, s:o, s:o, s:I, s:I, s:o, s:o, s:i}", "schema",
                      "ordeal/comparison-1", "ordeal", ordeal_version, "folder", comparison->folder,
                      "A", server_json(comparison, SERVER_A), "B", server_json(comparison, SERVER_B),

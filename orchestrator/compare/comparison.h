@@ -12,6 +12,7 @@
 #define ORDEAL_ORCHESTRATOR_COMPARISON_H
 
 #include "lib/base/buffer.h"
+#include "lib/data/list.h"
 #include "orchestrator/compare/paired.h"
 #include "orchestrator/profile/part.h"
 
@@ -49,8 +50,7 @@ struct comparison {
 
     /* comparison_judge */
     size_t counted; /* rounds in which both runs passed */
-    size_t line_count;
-    struct comparison_line *lines;
+    LIST_OF(struct comparison_line) lines;
 };
 
 /* Several that belong together are judged together: chance has as many tries as all have measures.

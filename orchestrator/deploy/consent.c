@@ -25,9 +25,7 @@ void changes_add(struct arena *arena, struct changes *changes, const char *where
             return;
         }
     }
-    changes->items = arena_grow(arena, changes->items, changes->count, changes->count + 1,
-                                sizeof *changes->items);
-    changes->items[changes->count++] = (struct change){.where = where, .what = what};
+    LIST_ADD(arena, *changes, .where = where, .what = what);
 }
 
 void changes_add_lines(struct arena *arena, struct changes *changes, const char *where,

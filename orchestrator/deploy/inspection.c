@@ -16,9 +16,7 @@ EMBED_TEXT(deploy_service_script, "orchestrator/deploy/service.sh");
 
 static const char **copy_of(struct arena *arena, const char *const *words)
 {
-    size_t count = texts_of_argv(words).count;
-
-    return arena_grow(arena, words, count, count + 1, sizeof *words);
+    return arena_copy(arena, words, texts_of_argv(words).count, sizeof *words);
 }
 
 struct remote_command node_command(struct arena *arena, const char *const *words)

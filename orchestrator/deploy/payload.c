@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/list.h"
 
 const char *payload_sha256(struct arena *arena, const char *data, size_t size)
 {
@@ -19,12 +20,8 @@ const char *payload_sha256(struct arena *arena, const char *data, size_t size)
 void payloads_add(struct arena *arena, struct payloads *list, const char *path, const char *mode,
                   const char *data, size_t size)
 {
-    list->items = arena_grow(arena, list->items, list->count, list->count + 1, sizeof *list->items);
-    list->items[list->count++] = (struct payload){.path = path,
-                                                  .mode = mode,
-                                                  .data = data,
-                                                  .size = size,
-                                                  .sha256 = payload_sha256(arena, data, size)};
+    LIST_ADD(arena, *list, .path = path, .mode = mode, .data = data, .size = size,
+             .sha256 = payload_sha256(arena, data, size));
 }
 
 enum status payloads_add_file(struct arena *arena, struct payloads *list, const char *path,

@@ -16,14 +16,13 @@ const char *found_text(const json_t *object, const char *key)
 /* Installers set such a command, so that archiving can begin later without a restart. */
 static bool does_nothing(struct arena *arena, const char *command)
 {
-    struct text_list idle =
-        text_list_words(arena, "true,/bin/true,/usr/bin/true,:,cd .,exit 0", ",");
-    struct text_list words =
-        text_list_words(arena, arena_strndup(arena, command, strcspn(command, "#")), " \t;'\"");
+    struct texts idle = texts_words(arena, "true,/bin/true,/usr/bin/true,:,cd .,exit 0", ",");
+    struct texts words =
+        texts_words(arena, arena_strndup(arena, command, strcspn(command, "#")), " \t;'\"");
 
     while (words.count > 0 && words.items[words.count - 1][0] == '%')
         words.count--;
-    return words.count == 0 || text_list_has(&idle, text_list_join(arena, &words, " "));
+    return words.count == 0 || texts_has(idle, texts_join(arena, words, " "));
 }
 
 struct found_settings found_settings_read(struct arena *arena, const json_t *answer)
@@ -47,7 +46,7 @@ struct found_settings found_settings_read(struct arena *arena, const json_t *ans
         settings.archive_library = found_text(values, "archive_library");
     }
     for (size_t i = 0; i < json_array_size(slots); i++)
-        text_list_add(arena, &settings.idle_slots, json_string_value(json_array_get(slots, i)));
+        texts_include(arena, &settings.idle_slots, json_string_value(json_array_get(slots, i)));
     return settings;
 }
 
@@ -72,15 +71,14 @@ const char *found_contact(const struct found_host *host)
 {
     if (host->server == NULL)
         return NULL;
-    return text_list_has(&host->addresses, host->reported_address)
-               ? host->reported_address
-               : text_list_at(&host->addresses, 0);
+    return texts_has(host->addresses, host->reported_address) ? host->reported_address
+                                                              : texts_at(host->addresses, 0);
 }
 
 struct found_host *found_by_address(const struct found_cluster *cluster, const char *address)
 {
     for (size_t i = 0; i < cluster->count; i++)
-        if (text_list_has(&cluster->hosts[i]->addresses, address))
+        if (texts_has(cluster->hosts[i]->addresses, address))
             return cluster->hosts[i];
     return NULL;
 }

@@ -7,7 +7,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_FACTS_H
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_FACTS_H
 
-#include "orchestrator/base/text_list.h"
+#include "lib/data/texts.h"
 #include "topologies/ssh/destination.h"
 #include "topologies/topology.h"
 
@@ -31,24 +31,24 @@ struct found_settings {
     const char *synchronous_standby_names, *synchronous_commit;
     const char *archive_command, *archive_library; /* NULL if they archive nothing */
     const char *conninfo_name;                     /* application_name in primary_conninfo */
-    struct text_list idle_slots;                   /* physical slots that nothing uses */
+    struct texts idle_slots;                       /* physical slots that nothing uses */
 };
 
 struct found_volume {
     const char *mount_point, *type;
     const char *file_system; /* equal for two paths on the same one */
     const char *shared_with; /* a path on it that no fault may affect */
-    struct text_list disks;  /* "nvme0n1: MODEL, firmware REVISION" */
+    struct texts disks;      /* "nvme0n1: MODEL, firmware REVISION" */
 };
 
 struct found_archiver {
     const char *tool, *program, *config, *stanza;
-    const char *wrapper;        /* the script through which archive_command calls it */
-    const char *repository;     /* a directory */
-    const char *inherited;      /* the names of its variables in a container's environment */
-    struct text_list obstacles; /* named in describe_archive.c */
-    struct text_list prefix;    /* argv before `program` that sets its environment */
-    struct text_list needed;    /* `program`, `config` and the files that `prefix` uses */
+    const char *wrapper;    /* the script through which archive_command calls it */
+    const char *repository; /* a directory */
+    const char *inherited;  /* the names of its variables in a container's environment */
+    struct texts obstacles; /* named in describe_archive.c */
+    struct texts prefix;    /* argv before `program` that sets its environment */
+    struct texts needed;    /* `program`, `config` and the files that `prefix` uses */
 };
 
 /* A running HA manager. */
@@ -58,7 +58,7 @@ struct found_manager {
     struct topology_api api;            /* without password_file */
     const char *api_guess;              /* what is uncertain about `api` */
     const char *dcs_kind;
-    struct text_list dcs_hosts;  /* "HOST[:PORT]" */
+    struct texts dcs_hosts;      /* "HOST[:PORT]" */
     struct topology_api dcs_api; /* of the first of them; files that are not set are "" */
 };
 
@@ -66,7 +66,7 @@ struct found_manager {
 struct found_lookup {
     const char *host, *address;
     const char *source; /* its own address on the route there */
-    struct text_list names;
+    struct texts names;
     const struct found_lookup *next;
 };
 
@@ -82,15 +82,14 @@ struct found_host {
     struct remote *remote;   /* while the survey runs */
     const char *destination; /* of the SSH login that worked */
     const char *hostname;
-    const char *identity;       /* of its kernel and network namespace */
-    const char *login_cgroup;   /* of the SSH session */
-    struct text_list addresses; /* without loopback; IPv4 first */
-    struct text_list added;     /* those of them that may be virtual */
-    struct text_list daemons;   /* "etcd", "haproxy", "pgbouncer", "repmgrd", ... */
-    struct text_list haproxy;   /* lines of its configuration */
-    struct text_list ports;     /* on which something listens, in decimal */
-    size_t server_count;
-    struct found_server *servers;
+    const char *identity;     /* of its kernel and network namespace */
+    const char *login_cgroup; /* of the SSH session */
+    struct texts addresses;   /* without loopback; IPv4 first */
+    struct texts added;       /* those of them that may be virtual */
+    struct texts daemons;     /* "etcd", "haproxy", "pgbouncer", "repmgrd", ... */
+    struct texts haproxy;     /* lines of its configuration */
+    struct texts ports;       /* on which something listens, in decimal */
+    LIST_OF(struct found_server) servers;
     const struct found_lookup *lookups;
     const struct found_path *paths; /* those that the archive needs, where they exist */
 
@@ -101,7 +100,7 @@ struct found_host {
     const char *reported_address; /* by the manager, or by the other end of replication */
     const char *application_name; /* in pg_stat_replication */
     bool cascades;                /* it streams from a standby */
-    struct text_list dcs_servers; /* the hosts behind its Consul agent or etcd proxy */
+    struct texts dcs_servers;     /* the hosts behind its Consul agent or etcd proxy */
     struct found_volume data, wal;
     struct found_archiver archiver;
 };
@@ -111,7 +110,7 @@ struct found_cluster {
     struct found_host *hosts[FOUND_HOSTS_MAX]; /* members first */
     const struct found_host *primary;
     const json_t *manager_config; /* for the whole cluster; only the manager reads it */
-    struct text_list left_out;    /* sentences about members that are not among the hosts */
+    struct texts left_out;        /* sentences about members that are not among the hosts */
     /* From the caller. */
     struct {
         const char *programs, *config, *state; /* the directories that deploy creates */

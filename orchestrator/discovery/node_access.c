@@ -19,6 +19,7 @@ enum { EXIT_SQL_ERROR = 3, EXIT_NOT_RUNNING = 10, EXIT_NO_LOGIN = 11 };
 
 const struct manager *const managers[] = {
 #define MANAGER(descriptor) &descriptor,
+#include "lib/data/list.h"
 #include "orchestrator/discovery/managers.def"
     NULL};
 
@@ -32,25 +33,25 @@ const struct manager *manager_find(const char *name)
 
 const char *manager_titles(struct arena *arena)
 {
-    struct text_list titles = {0};
+    struct texts titles = {0};
 
     FOR_EACH_MANAGER (manager)
-        text_list_add(arena, &titles, manager->title);
-    return text_list_join(arena, &titles, " or ");
+        texts_include(arena, &titles, manager->title);
+    return texts_join(arena, titles, " or ");
 }
 
 struct remote_command node_sql_command(struct arena *arena, struct remote *remote, const char *data,
                                        const char *database, const char *sql)
 {
     const char *script = node_local_sql_sh;
-    struct text_list words = {0};
+    struct texts words = {0};
 
-    text_list_append(arena, &words, data != NULL ? data : "");
-    text_list_append(arena, &words, database != NULL ? database : "");
+    LIST_ADD(arena, words, data != NULL ? data : "");
+    LIST_ADD(arena, words, database != NULL ? database : "");
     FOR_EACH_MANAGER (manager) {
         script = arena_printf(arena, "%s%s", manager->shell, script);
-        text_list_append(arena, &words, manager->name);
-        text_list_append(arena, &words, manager->program);
+        LIST_ADD(arena, words, manager->name);
+        LIST_ADD(arena, words, manager->program);
     }
     return (struct remote_command){.remote = remote,
                                    .script = container_script(arena, data, script),

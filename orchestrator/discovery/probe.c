@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/base/embed.h"
+#include "lib/data/list.h"
 #include "lib/os/daemon_config.h"
 #include "lib/os/host_lookup.h"
 
@@ -31,13 +32,13 @@ const char *probe_script(struct arena *arena, enum probe probe)
 struct record {
     struct arena *arena;
     struct found_host *host;
-    struct text_list fields;
+    struct texts fields;
     size_t next;
 };
 
 static const char *field(struct record *record)
 {
-    return text_list_at(&record->fields, record->next++);
+    return texts_at(record->fields, record->next++);
 }
 
 static const char *optional_field(struct record *record)
@@ -59,47 +60,44 @@ static void read_address(struct record *record)
     const char *address = found_address_text(record->arena, field(record));
 
     if (host_is_numeric(address) && !host_is_loopback(address))
-        text_list_add(record->arena, &record->host->addresses, address);
+        texts_include(record->arena, &record->host->addresses, address);
 }
 
 static void read_added(struct record *record)
 {
-    text_list_add(record->arena, &record->host->added,
+    texts_include(record->arena, &record->host->added,
                   found_address_text(record->arena, field(record)));
 }
 
 static void read_daemon(struct record *record)
 {
-    text_list_add(record->arena, &record->host->daemons, field(record));
+    texts_include(record->arena, &record->host->daemons, field(record));
 }
 
 static void read_dcs_server(struct record *record)
 {
-    text_list_add(record->arena, &record->host->dcs_servers,
+    texts_include(record->arena, &record->host->dcs_servers,
                   found_target_read(record->arena, field(record)).host);
 }
 
 static void read_listener(struct record *record)
 {
-    text_list_add(record->arena, &record->host->ports, field(record));
+    texts_include(record->arena, &record->host->ports, field(record));
 }
 
 static void read_haproxy(struct record *record)
 {
-    struct text_list *fields = &record->fields; /* the line itself may contain tabs */
-    struct text_list line = {fields->count - 1, fields->items + 1};
+    struct texts *fields = &record->fields; /* the line itself may contain tabs */
+    struct texts line = {fields->count - 1, fields->items + 1};
 
-    text_list_append(record->arena, &record->host->haproxy,
-                     text_list_join(record->arena, &line, " "));
+    LIST_ADD(record->arena, record->host->haproxy, texts_join(record->arena, line, " "));
 }
 
 static void read_server(struct record *record)
 {
     struct found_host *host = record->host;
 
-    host->servers = arena_grow(record->arena, host->servers, host->server_count,
-                               host->server_count + 1, sizeof *host->servers);
-    struct found_server *server = &host->servers[host->server_count++];
+    struct found_server *server = LIST_ADD(record->arena, host->servers);
     server->port = strtol(field(record), NULL, 10);
     server->data = field(record);
     server->real_data = field(record);
@@ -119,7 +117,7 @@ static void read_lookup(struct record *record)
     lookup->address = found_address_text(record->arena, field(record));
     lookup->source = optional_field(record);
     while (record->next < record->fields.count)
-        text_list_add(record->arena, &lookup->names, field(record));
+        texts_include(record->arena, &lookup->names, field(record));
     lookup->next = record->host->lookups;
     record->host->lookups = lookup;
 }
@@ -148,7 +146,7 @@ static void read_disk(struct record *record)
         text = arena_printf(record->arena, "%s: %s", text, model);
     if (firmware != NULL)
         text = arena_printf(record->arena, "%s, firmware %s", text, firmware);
-    text_list_add(record->arena, &volume->disks, text);
+    texts_include(record->arena, &volume->disks, text);
 }
 
 static void read_protected(struct record *record)
@@ -170,20 +168,20 @@ static void read_archiver(struct record *record)
     archiver->config = optional_field(record);
     archiver->stanza = optional_field(record);
     archiver->wrapper = optional_field(record);
-    text_list_add(record->arena, &archiver->needed, archiver->program);
-    text_list_add(record->arena, &archiver->needed, archiver->config);
+    texts_include(record->arena, &archiver->needed, archiver->program);
+    texts_include(record->arena, &archiver->needed, archiver->config);
 }
 
 static void read_prefix(struct record *record)
 {
     while (record->next < record->fields.count)
-        text_list_append(record->arena, &record->host->archiver.prefix, field(record));
+        LIST_ADD(record->arena, record->host->archiver.prefix, field(record));
 }
 
 static void read_needed(struct record *record)
 {
     while (record->next < record->fields.count)
-        text_list_add(record->arena, &record->host->archiver.needed, field(record));
+        texts_include(record->arena, &record->host->archiver.needed, field(record));
 }
 
 static void read_inherited(struct record *record)
@@ -200,7 +198,7 @@ static void read_repository(struct record *record)
 
 static void read_obstacle(struct record *record)
 {
-    text_list_add(record->arena, &record->host->archiver.obstacles, field(record));
+    texts_include(record->arena, &record->host->archiver.obstacles, field(record));
 }
 
 static void read_path(struct record *record)
@@ -231,10 +229,10 @@ static const struct {
 
 void probe_read(struct arena *arena, const char *output, struct found_host *host)
 {
-    struct text_list lines = text_list_words(arena, output, "\n");
+    struct texts lines = texts_words(arena, output, "\n");
 
     for (size_t i = 0; i < lines.count; i++) {
-        struct record record = {arena, host, text_list_split(arena, lines.items[i], "\t"), 0};
+        struct record record = {arena, host, texts_split(arena, lines.items[i], "\t"), 0};
         const char *kind = field(&record);
 
         for (size_t j = 0; j < sizeof readers / sizeof readers[0]; j++)

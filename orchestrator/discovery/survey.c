@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include <string.h>
 
+#include "lib/data/list.h"
 #include "lib/os/container.h"
 #include "lib/pg/pg_version.h"
 #include "orchestrator/discovery/manager.h"
@@ -28,8 +29,7 @@ static void add_client(struct survey *survey, struct found_host *host)
 
 static enum status log_in_as_given(struct survey *survey, struct error *err)
 {
-    const struct text_list *members = &survey->request->members,
-                           *clients = &survey->request->clients;
+    const struct texts *members = &survey->request->members, *clients = &survey->request->clients;
     size_t count = members->count + clients->count;
     struct survey_login *logins = arena_array(survey->arena, count, sizeof *logins);
 
@@ -159,19 +159,19 @@ static struct remote_command ask_storage(struct survey *survey, const struct fou
                            "/tmp",
                            "/var/lib/docker",
                            "/var/lib/containers"};
-    struct text_list arguments = {0};
+    struct texts arguments = {0};
 
     if (host->server == NULL)
         return (struct remote_command){0};
-    text_list_append(survey->arena, &arguments, host->server->data);
+    LIST_ADD(survey->arena, arguments, host->server->data);
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
-        text_list_append(survey->arena, &arguments, paths[i]);
+        LIST_ADD(survey->arena, arguments, paths[i]);
     return survey_probe(survey, host, PROBE_STORAGE, &arguments);
 }
 
 /* In a member's container, if it has one. */
 static struct remote_command probe_at_server(struct survey *survey, const struct found_host *host,
-                                             enum probe probe, struct text_list *arguments)
+                                             enum probe probe, struct texts *arguments)
 {
     struct remote_command command = survey_probe(survey, host, probe, arguments);
 
@@ -182,12 +182,12 @@ static struct remote_command probe_at_server(struct survey *survey, const struct
 
 static struct remote_command ask_archiver(struct survey *survey, const struct found_host *host)
 {
-    struct text_list arguments = {0};
+    struct texts arguments = {0};
 
     if (host->settings.archive_command == NULL)
         return (struct remote_command){0};
     if (host->server->container_data == NULL)
-        text_list_append(survey->arena, &arguments, host->server->owner);
+        LIST_ADD(survey->arena, arguments, host->server->owner);
     struct remote_command command = probe_at_server(survey, host, PROBE_ARCHIVE, &arguments);
     command.input = host->settings.archive_command;
     command.input_size = strlen(host->settings.archive_command);
@@ -197,14 +197,14 @@ static struct remote_command ask_archiver(struct survey *survey, const struct fo
 static struct remote_command ask_paths(struct survey *survey, const struct found_host *host)
 {
     const struct found_host *primary = survey->cluster->primary;
-    struct text_list paths = {0};
+    struct texts paths = {0};
 
     if (primary->archiver.tool == NULL)
         return (struct remote_command){0};
     for (size_t i = 0; i < primary->archiver.needed.count; i++)
-        text_list_add(survey->arena, &paths, primary->archiver.needed.items[i]);
-    text_list_add(survey->arena, &paths, primary->archiver.repository);
-    text_list_add(survey->arena, &paths,
+        texts_include(survey->arena, &paths, primary->archiver.needed.items[i]);
+    texts_include(survey->arena, &paths, primary->archiver.repository);
+    texts_include(survey->arena, &paths,
                   arena_printf(survey->arena, "%s/postgres", primary->server->bin));
     return probe_at_server(survey, host, PROBE_PATHS, &paths);
 }
@@ -213,7 +213,7 @@ static struct remote_command ask_dcs(struct survey *survey, const struct found_h
 {
     const struct found_manager *manager = host->manager;
     struct arena *arena = survey->arena;
-    struct text_list arguments = {0};
+    struct texts arguments = {0};
 
     if (manager == NULL || manager->dcs_hosts.count == 0)
         return (struct remote_command){0};
@@ -224,7 +224,7 @@ static struct remote_command ask_dcs(struct survey *survey, const struct found_h
                                    found_target_text(arena, target));
     const char *words[] = {manager->dcs_kind, url, api->ca, api->certificate, api->key};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
-        text_list_append(arena, &arguments, words[i]);
+        LIST_ADD(arena, arguments, words[i]);
     struct remote_command command = survey_probe(survey, host, PROBE_DCS, &arguments);
     command.script = container_script(arena, host->server->data, command.script);
     return command;
@@ -236,19 +236,19 @@ static struct remote_command ask_routes(struct survey *survey, const struct foun
 {
     const struct found_cluster *cluster = survey->cluster;
     struct arena *arena = survey->arena;
-    struct text_list names = {0};
+    struct texts names = {0};
 
     for (size_t i = 0; i < cluster->count; i++)
-        text_list_add(arena, &names, found_contact(cluster->hosts[i]));
+        texts_include(arena, &names, found_contact(cluster->hosts[i]));
     for (size_t i = 0; host->manager != NULL && i < host->manager->dcs_hosts.count; i++)
-        text_list_add(arena, &names,
+        texts_include(arena, &names,
                       found_target_read(arena, host->manager->dcs_hosts.items[i]).host);
     for (size_t i = 0; i < host->dcs_servers.count; i++)
-        text_list_add(arena, &names, host->dcs_servers.items[i]);
+        texts_include(arena, &names, host->dcs_servers.items[i]);
     if (host->added.count > 0)
-        text_list_add(arena, &names, found_target_read(arena, host->destination).host);
+        texts_include(arena, &names, found_target_read(arena, host->destination).host);
     if (host->server == NULL)
-        text_list_add(arena, &names, cluster->endpoint_host);
+        texts_include(arena, &names, cluster->endpoint_host);
     return survey_probe(survey, host, PROBE_NAMES, &names);
 }
 
@@ -282,7 +282,7 @@ enum status survey_collect(struct arena *arena, const struct survey_request *req
 
     for (size_t i = 0; i < sizeof stages / sizeof stages[0] && status == STATUS_OK; i++)
         status = stages[i](&survey, err);
-    for (size_t i = 0; i < survey.remote_count; i++)
-        remote_close(survey.remotes[i]);
+    for (size_t i = 0; i < survey.remotes.count; i++)
+        remote_close(survey.remotes.items[i]);
     return status;
 }

@@ -9,10 +9,10 @@
 #include "orchestrator/discovery/facts.h"
 
 struct survey_request {
-    struct text_list members;  /* SSH destinations; the others are found from the first */
-    struct text_list clients;  /* the first member's user is the default for both lists */
-    struct text_list excluded; /* names or addresses of members to leave out */
-    int64_t port;              /* of PostgreSQL; 0: the only server on the first host */
+    struct texts members;  /* SSH destinations; the others are found from the first */
+    struct texts clients;  /* the first member's user is the default for both lists */
+    struct texts excluded; /* names or addresses of members to leave out */
+    int64_t port;          /* of PostgreSQL; 0: the only server on the first host */
     FILE *progress;
 };
 

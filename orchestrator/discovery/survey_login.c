@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* Logins, and commands on several hosts at once. */
+#include "lib/data/list.h"
 #include "orchestrator/discovery/manager.h"
 #include "orchestrator/discovery/survey_state.h"
 
 struct remote_command survey_probe(struct survey *survey, const struct found_host *host,
-                                   enum probe probe, const struct text_list *arguments)
+                                   enum probe probe, const struct texts *arguments)
 {
     return (struct remote_command){.remote = host->remote,
                                    .script = probe_script(survey->arena, probe),
@@ -15,9 +16,7 @@ static struct found_host *new_host(struct survey *survey, const struct remote_lo
 {
     struct found_host *host = arena_alloc(survey->arena, sizeof *host);
 
-    survey->remotes = arena_grow(survey->arena, survey->remotes, survey->remote_count,
-                                 survey->remote_count + 1, sizeof(struct remote *));
-    survey->remotes[survey->remote_count++] = login->remote;
+    LIST_ADD(survey->arena, survey->remotes, login->remote);
     host->remote = login->remote;
     host->destination = login->destination;
     return host;
@@ -26,11 +25,11 @@ static struct found_host *new_host(struct survey *survey, const struct remote_lo
 static void probe_hosts(struct survey *survey, struct survey_login *logins, size_t count)
 {
     struct remote_command *commands = arena_array(survey->arena, count, sizeof *commands);
-    struct text_list files = {0};
+    struct texts files = {0};
     size_t used = 0;
 
     FOR_EACH_MANAGER (manager)
-        text_list_add(survey->arena, &files, manager->data_file);
+        texts_include(survey->arena, &files, manager->data_file);
     for (size_t i = 0; i < count; i++)
         if (logins[i].host != NULL)
             commands[used++] = survey_probe(survey, logins[i].host, PROBE_HOST, &files);
@@ -51,14 +50,14 @@ static void probe_hosts(struct survey *survey, struct survey_login *logins, size
 void survey_log_in(struct survey *survey, struct survey_login *logins, size_t count)
 {
     struct remote_login *opened = arena_array(survey->arena, count, sizeof *opened);
-    struct text_list destinations = {0};
+    struct texts destinations = {0};
 
     for (size_t i = 0; i < count; i++) {
         opened[i].destination = logins[i].destination;
-        text_list_add(survey->arena, &destinations, logins[i].destination);
+        texts_include(survey->arena, &destinations, logins[i].destination);
     }
     fprintf(survey->request->progress, "logging in to %s\n",
-            text_list_join(survey->arena, &destinations, ", "));
+            texts_join(survey->arena, destinations, ", "));
     remote_open_all(survey->arena, survey->ssh, opened, count);
     for (size_t i = 0; i < count; i++) {
         logins[i].host = opened[i].remote != NULL ? new_host(survey, &opened[i]) : NULL;

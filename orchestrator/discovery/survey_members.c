@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
 #include "orchestrator/base/hint.h"
@@ -32,27 +33,25 @@ static const char state_sql[] =
 
 void survey_add_peer(struct survey *survey, const struct peer *peer)
 {
-    survey->peers = arena_grow(survey->arena, survey->peers, survey->peer_count,
-                               survey->peer_count + 1, sizeof *peer);
-    survey->peers[survey->peer_count++] = *peer;
+    *LIST_ADD(survey->arena, survey->peers) = *peer;
 }
 
 /* ---- which server ---- */
 
 static const char *list_servers(struct arena *arena, const struct found_host *host)
 {
-    struct text_list list = {0};
+    struct texts list = {0};
 
-    for (size_t i = 0; i < host->server_count; i++)
-        text_list_add(arena, &list,
-                      arena_printf(arena, "port %" PRId64 " in %s", host->servers[i].port,
-                                   host->servers[i].data));
-    return text_list_join(arena, &list, ", ");
+    for (size_t i = 0; i < host->servers.count; i++)
+        texts_include(arena, &list,
+                      arena_printf(arena, "port %" PRId64 " in %s", host->servers.items[i].port,
+                                   host->servers.items[i].data));
+    return texts_join(arena, list, ", ");
 }
 
 static enum status no_server(const struct found_host *host, struct error *err)
 {
-    if (text_list_has(&host->daemons, "contained-postgres")) {
+    if (texts_has(host->daemons, "contained-postgres")) {
         error_set(err, STATUS_UNSUPPORTED,
                   "PostgreSQL on %s has a PID namespace of its own, but is not in a container",
                   host->destination);
@@ -76,12 +75,12 @@ static enum status choose_server(struct survey *survey, struct found_host *host,
     const struct found_cluster *cluster = survey->cluster;
     int64_t port = cluster->count > 0 ? cluster->hosts[0]->server->port : survey->request->port;
 
-    if (host->server_count == 0)
+    if (host->servers.count == 0)
         return no_server(host, err);
     size_t on_host = 0;
     bool managed_container = false; /* the check of containers refuses a second one */
-    for (size_t i = 0; i < host->server_count; i++) {
-        const struct found_server *server = &host->servers[i];
+    for (size_t i = 0; i < host->servers.count; i++) {
+        const struct found_server *server = &host->servers.items[i];
 
         on_host += server->container_data == NULL;
         managed_container |= server->container_data != NULL && server->manager_file != NULL;

@@ -39,48 +39,47 @@ static const char *first_label(struct arena *arena, const char *name)
 }
 
 /* First in the domain of the name that worked for the first member, or without one as that name. */
-static void add_name(struct arena *arena, struct text_list *hosts, const char *model,
-                     const char *name)
+static void add_name(struct arena *arena, struct texts *hosts, const char *model, const char *name)
 {
     if (!is_host(name) || host_is_numeric(name) || strncmp(name, "localhost", 9) == 0)
         return;
     if (!host_is_numeric(model))
-        text_list_add(
+        texts_include(
             arena, hosts,
             arena_printf(arena, "%s%s", first_label(arena, name), model + strcspn(model, ".")));
-    text_list_add(arena, hosts, name);
+    texts_include(arena, hosts, name);
 }
 
-static struct text_list candidate_hosts(struct arena *arena, const struct found_host *first,
-                                        const struct peer *peer)
+static struct texts candidate_hosts(struct arena *arena, const struct found_host *first,
+                                    const struct peer *peer)
 {
     const char *model = found_target_read(arena, first->destination).host;
     const struct found_lookup *lookup = found_lookup(peer->reporter, peer->host);
     const char *address = is_host(address_of(peer)) ? address_of(peer) : NULL;
-    struct text_list hosts = {0};
+    struct texts hosts = {0};
 
     if (host_is_numeric(model))
-        text_list_add(arena, &hosts, address);
+        texts_include(arena, &hosts, address);
     else if (first->manager != NULL &&
              text_equals(first_label(arena, first->manager->name), first_label(arena, model)))
         add_name(arena, &hosts, model, peer->name); /* members are named after their hosts */
     add_name(arena, &hosts, model, peer->host);
     for (size_t i = 0; lookup != NULL && i < lookup->names.count && i < 2; i++)
         add_name(arena, &hosts, model, lookup->names.items[i]);
-    text_list_add(arena, &hosts, address);
+    texts_include(arena, &hosts, address);
     add_name(arena, &hosts, model, peer->name);
     return hosts;
 }
 
-struct text_list survey_candidates(struct arena *arena, const struct found_host *first,
-                                   const struct peer *peer)
+struct texts survey_candidates(struct arena *arena, const struct found_host *first,
+                               const struct peer *peer)
 {
     struct ssh_destination target = found_target_read(arena, first->destination);
-    struct text_list hosts = candidate_hosts(arena, first, peer), destinations = {0};
+    struct texts hosts = candidate_hosts(arena, first, peer), destinations = {0};
 
     for (size_t i = 0; i < hosts.count && i < CANDIDATES_MAX; i++) {
         target.host = hosts.items[i];
-        text_list_add(arena, &destinations, found_target_text(arena, target));
+        texts_include(arena, &destinations, found_target_text(arena, target));
     }
     return destinations;
 }
@@ -104,7 +103,7 @@ static void settle(struct peer *peer, struct found_host *host)
 static void leave_out(struct survey *survey, struct peer *peer, const char *reason)
 {
     peer->settled = true;
-    text_list_add(survey->arena, &survey->cluster->left_out,
+    texts_include(survey->arena, &survey->cluster->left_out,
                   arena_printf(survey->arena, "%s is left out %s%s", title_of(survey->arena, peer),
                                reason, peer->if_left_out != NULL ? peer->if_left_out : ""));
 }
@@ -125,17 +124,17 @@ static struct found_host *known_host(const struct survey *survey, const struct p
     if (peer->host[0] == '/' || (address != NULL && host_is_loopback(address)))
         return peer->reporter;
     for (size_t i = 0; i < survey->client_count; i++)
-        if (text_list_has(&survey->clients[i]->addresses, address))
+        if (texts_has(survey->clients[i]->addresses, address))
             return survey->clients[i];
     return found_by_address(survey->cluster, address);
 }
 
 static bool is_excluded(const struct survey *survey, const struct peer *peer)
 {
-    const struct text_list *excluded = &survey->request->excluded;
+    const struct texts *excluded = &survey->request->excluded;
 
-    return text_list_has(excluded, peer->name) || text_list_has(excluded, peer->host) ||
-           text_list_has(excluded, address_of(peer));
+    return texts_has(*excluded, peer->name) || texts_has(*excluded, peer->host) ||
+           texts_has(*excluded, address_of(peer));
 }
 
 static enum status refuse_shared_host(struct survey *survey, const struct peer *peer,
@@ -172,7 +171,7 @@ static bool is_needless(const struct survey *survey, const struct peer *peer,
         has_primary = has_primary || survey->cluster->hosts[i]->settings.primary;
     if (peer->kind != PEER_UPSTREAM)
         return false;
-    return known == NULL ? has_primary : known == peer->reporter || known->server_count == 0;
+    return known == NULL ? has_primary : known == peer->reporter || known->servers.count == 0;
 }
 
 static enum status settle_known(struct survey *survey, struct peer *peer, struct error *err)
@@ -216,7 +215,7 @@ static bool is_peer(struct arena *arena, const struct peer *peer, const struct f
 {
     const char *name = found_target_read(arena, host->destination).host;
 
-    return text_list_has(&host->addresses, address_of(peer)) || text_equals(name, peer->host) ||
+    return texts_has(host->addresses, address_of(peer)) || text_equals(name, peer->host) ||
            text_equals(name, address_of(peer));
 }
 
@@ -234,14 +233,15 @@ static enum status take_login(struct survey *survey, struct peer *peer, size_t r
 static enum status try_round(struct survey *survey, size_t round, struct error *err)
 {
     struct survey_login *logins =
-        arena_array(survey->arena, survey->peer_count + 1, sizeof *logins);
-    struct peer **peers = arena_array(survey->arena, survey->peer_count + 1, sizeof(struct peer *));
+        arena_array(survey->arena, survey->peers.count + 1, sizeof *logins);
+    struct peer **peers =
+        arena_array(survey->arena, survey->peers.count + 1, sizeof(struct peer *));
     size_t count = 0;
 
-    for (size_t i = 0; i < survey->peer_count; i++)
-        if (!survey->peers[i].settled && round < survey->peers[i].candidates.count) {
-            peers[count] = &survey->peers[i];
-            logins[count++].destination = survey->peers[i].candidates.items[round];
+    for (size_t i = 0; i < survey->peers.count; i++)
+        if (!survey->peers.items[i].settled && round < survey->peers.items[i].candidates.count) {
+            peers[count] = &survey->peers.items[i];
+            logins[count++].destination = survey->peers.items[i].candidates.items[round];
         }
     if (count > 0)
         survey_log_in(survey, logins, count);
@@ -260,7 +260,7 @@ static enum status refuse_unreachable(struct survey *survey, const struct peer *
         error_set(err, STATUS_NOT_FOUND, "it has no usable name or address");
     else
         error_detail(err, "%s%stried %s", failure->detail, failure->detail[0] != '\0' ? "; " : "",
-                     text_list_join(survey->arena, &peer->candidates, ", "));
+                     texts_join(survey->arena, peer->candidates, ", "));
     error_hint(err,
                "%s%sIf it has another SSH name, add that as an argument. --exclude leaves a "
                "member out.",
@@ -270,13 +270,13 @@ static enum status refuse_unreachable(struct survey *survey, const struct peer *
 
 static struct remote_command ask_names(struct survey *survey, const struct found_host *host)
 {
-    struct text_list names = {0};
+    struct texts names = {0};
 
-    for (size_t i = 0; i < survey->peer_count; i++) {
-        const struct peer *peer = &survey->peers[i];
+    for (size_t i = 0; i < survey->peers.count; i++) {
+        const struct peer *peer = &survey->peers.items[i];
 
         if (!peer->settled && peer->reporter == host && is_host(peer->host))
-            text_list_add(survey->arena, &names, peer->host);
+            texts_include(survey->arena, &names, peer->host);
     }
     return names.count > 0 ? survey_probe(survey, host, PROBE_NAMES, &names)
                            : (struct remote_command){0};
@@ -287,13 +287,13 @@ enum status survey_peers(struct survey *survey, struct error *err)
     static const struct survey_step names = {"the members' names", ask_names, NULL};
 
     TRY(survey_run(survey, &names, survey->cluster->hosts, survey->cluster->count, err));
-    for (size_t i = 0; i < survey->peer_count; i++)
-        if (!survey->peers[i].settled)
-            TRY(settle_known(survey, &survey->peers[i], err));
+    for (size_t i = 0; i < survey->peers.count; i++)
+        if (!survey->peers.items[i].settled)
+            TRY(settle_known(survey, &survey->peers.items[i], err));
     for (size_t round = 0; round < CANDIDATES_MAX; round++)
         TRY(try_round(survey, round, err));
-    for (size_t i = 0; i < survey->peer_count; i++)
-        if (!survey->peers[i].settled)
-            return refuse_unreachable(survey, &survey->peers[i], err);
+    for (size_t i = 0; i < survey->peers.count; i++)
+        if (!survey->peers.items[i].settled)
+            return refuse_unreachable(survey, &survey->peers.items[i], err);
     return STATUS_OK;
 }

@@ -3,6 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_SURVEY_STATE_H
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_SURVEY_STATE_H
 
+#include "lib/data/list.h"
 #include "orchestrator/discovery/probe.h"
 #include "orchestrator/discovery/survey.h"
 #include "topologies/ssh/remote.h"
@@ -14,9 +15,9 @@ struct peer {
     const char *host; /* a name or an address */
     const char *if_left_out; /* "; " and what follows from that, or NULL */
     struct found_host *reporter;
-    bool settled;                /* it is among the hosts, or left out */
-    struct text_list candidates; /* SSH destinations, the most likely first */
-    struct error failure;        /* the most telling one of their logins */
+    bool settled;            /* it is among the hosts, or left out */
+    struct texts candidates; /* SSH destinations, the most likely first */
+    struct error failure;    /* the most telling one of their logins */
 };
 
 struct survey {
@@ -27,10 +28,8 @@ struct survey {
     struct found_cluster *cluster; /* only members, until all have been found */
     size_t client_count;
     struct found_host *clients[FOUND_HOSTS_MAX];
-    size_t peer_count;
-    struct peer *peers;
-    size_t remote_count;
-    struct remote **remotes; /* to close */
+    LIST_OF(struct peer) peers;
+    LIST_OF(struct remote *) remotes; /* to close */
 };
 
 /* ---- survey_login.c ---- */
@@ -43,7 +42,7 @@ struct survey_login {
 
 void survey_log_in(struct survey *survey, struct survey_login *logins, size_t count);
 struct remote_command survey_probe(struct survey *survey, const struct found_host *host,
-                                   enum probe probe, const struct text_list *arguments);
+                                   enum probe probe, const struct texts *arguments);
 
 /* One command for each of several hosts. */
 struct survey_step {
@@ -72,7 +71,7 @@ MUST_CHECK enum status survey_members(struct survey *survey, struct error *err);
 /* Logs in to the peers that are not settled, and adds them to the cluster. */
 MUST_CHECK enum status survey_peers(struct survey *survey, struct error *err);
 /* The SSH destinations that may lead to a peer, modelled on the one that led to `first`. */
-struct text_list survey_candidates(struct arena *arena, const struct found_host *first,
-                                   const struct peer *peer);
+struct texts survey_candidates(struct arena *arena, const struct found_host *first,
+                               const struct peer *peer);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/base/units.h"
+#include "lib/data/list.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/audit/wal_times.h"
@@ -38,7 +39,7 @@ static void put(const struct page *page, const char *start, size_t indent, const
 struct group {
     const char *key, *text, *hint;
     size_t count;
-    const char **members;
+    const char **items; /* the members */
 };
 
 struct groups {
@@ -52,15 +53,14 @@ static struct group *find_group(struct arena *arena, struct groups *groups, stru
         if (strcmp(groups->items[i].key, like.key) == 0 &&
             strcmp(groups->items[i].text, like.text) == 0)
             return &groups->items[i];
-    groups->items = arena_grow(arena, groups->items, groups->count, groups->count + 1, sizeof like);
-    groups->items[groups->count] = like;
-    return &groups->items[groups->count++];
+    *LIST_ADD(arena, *groups) = like;
+    return &groups->items[groups->count - 1];
 }
 
 static bool has_member(const struct group *group, const char *member)
 {
     for (size_t i = 0; i < group->count; i++)
-        if (strcmp(group->members[i], member) == 0)
+        if (strcmp(group->items[i], member) == 0)
             return true;
     return false;
 }
@@ -72,9 +72,7 @@ static void join(struct arena *arena, struct groups *groups, struct group like, 
 
     if (member == NULL || has_member(group, member))
         return;
-    group->members =
-        arena_grow(arena, group->members, group->count, group->count + 1, sizeof member);
-    group->members[group->count++] = member;
+    LIST_ADD(arena, *group, member);
 }
 
 static const char *list_of(const struct page *page, const struct group *group)
@@ -82,7 +80,7 @@ static const char *list_of(const struct page *page, const struct group *group)
     OWNED_BUFFER struct buffer text = BUFFER(LIST_BYTES);
 
     for (size_t i = 0; i < group->count; i++)
-        buffer_printf(&text, "%s%s", i == 0 ? "" : ", ", group->members[i]);
+        buffer_printf(&text, "%s%s", i == 0 ? "" : ", ", group->items[i]);
     return arena_strdup(page->arena, buffer_text(&text));
 }
 

@@ -7,6 +7,7 @@
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "orchestrator/audit/costs.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/base/hint.h"
@@ -55,12 +56,8 @@ static void add_notice(struct arena *arena, struct dry_runner *runner, const cha
 
     while (at < count && strcmp(runner->notices.items[at].text, text) != 0)
         at++;
-    if (at == count) {
-        runner->notices.items =
-            arena_grow(arena, runner->notices.items, count, count + 1, sizeof(struct dry_notice));
-        runner->notices.items[runner->notices.count++] =
-            (struct dry_notice){.effect = effect, .text = arena_strdup(arena, text)};
-    }
+    if (at == count)
+        LIST_ADD(arena, runner->notices, .effect = effect, .text = arena_strdup(arena, text));
     if (!texts_has(runner->notices.items[at].scenarios, scenario))
         LIST_ADD(arena, runner->notices.items[at].scenarios, scenario);
 }

@@ -105,8 +105,8 @@ enum status stop_queries_check(struct engine *engine, struct error *err)
 {
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; status == STATUS_OK && i < engine->scenario->query_count; i++)
-        status = check_query(engine, &engine->scenario->queries[i], err);
+    for (size_t i = 0; status == STATUS_OK && i < engine->scenario->queries.count; i++)
+        status = check_query(engine, &engine->scenario->queries.items[i], err);
     return status == STATUS_OK ? preflight_outcome(engine, err) : status;
 }
 
@@ -182,7 +182,7 @@ static void poll_query(void *argument)
 
 void stop_queries_begin(struct engine *engine)
 {
-    size_t count = engine->scenario->query_count;
+    size_t count = engine->scenario->queries.count;
 
     engine->queries = arena_array(engine->arena, count + 1, sizeof *engine->queries);
     for (size_t i = 0; i < count; i++) {
@@ -190,7 +190,7 @@ void stop_queries_begin(struct engine *engine)
 
         *watch = (struct query_watch){
             .engine = engine,
-            .query = &engine->scenario->queries[i],
+            .query = &engine->scenario->queries.items[i],
             .request = {.done = on_done, .argument = watch},
             .timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_query, watch),
             .answered_ns = clock_boot_ns()};
@@ -199,7 +199,7 @@ void stop_queries_begin(struct engine *engine)
 
 void stop_queries_end(struct engine *engine)
 {
-    for (size_t i = 0; i < engine->scenario->query_count; i++) {
+    for (size_t i = 0; i < engine->scenario->queries.count; i++) {
         loop_remove(cluster_loop(engine->cluster), engine->queries[i].timer);
         prometheus_cancel(&engine->queries[i].request);
     }

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "orchestrator/scenario/owners.h"
 #include "orchestrator/scenario/step_outlook.h"
 
@@ -112,9 +113,7 @@ static void add_choice(struct arena *arena, const struct diagnosis *diagnosis,
     *left_out = *left_out != NULL ? *left_out : lack;
     if (lack != NULL)
         return;
-    catalog->items =
-        arena_grow(arena, catalog->items, catalog->count, catalog->count + 1, sizeof choice);
-    catalog->items[catalog->count++] = choice;
+    *LIST_ADD(arena, *catalog) = choice;
 }
 
 static void add_fault(struct arena *arena, const struct diagnosis *diagnosis,

@@ -61,15 +61,15 @@ static void read_api(struct found_manager *patroni, const json_t *config)
 }
 
 /* "HOST:PORT" or URLs, separated by commas. */
-static void add_dcs_hosts(struct arena *arena, struct text_list *hosts, const char *text)
+static void add_dcs_hosts(struct arena *arena, struct texts *hosts, const char *text)
 {
-    struct text_list words = text_list_words(arena, text != NULL ? text : "", ", ");
+    struct texts words = texts_words(arena, text != NULL ? text : "", ", ");
 
     for (size_t i = 0; i < words.count; i++) {
         const char *scheme = strstr(words.items[i], "://"), *at = strrchr(words.items[i], '@');
         const char *host = at != NULL ? at + 1 : scheme != NULL ? scheme + 3 : words.items[i];
 
-        text_list_add(arena, hosts, arena_strndup(arena, host, strcspn(host, "/")));
+        texts_include(arena, hosts, arena_strndup(arena, host, strcspn(host, "/")));
     }
 }
 
@@ -102,8 +102,8 @@ static void read_dcs_api(struct arena *arena, struct found_manager *patroni, con
     struct topology_api *api = &patroni->dcs_api;
 
     if (patroni->dcs_hosts.count == 0 && text_equals(patroni->dcs_kind, "consul"))
-        text_list_add(arena, &patroni->dcs_hosts, "127.0.0.1");
-    api->port = found_target_read(arena, text_list_at(&patroni->dcs_hosts, 0)).port;
+        texts_include(arena, &patroni->dcs_hosts, "127.0.0.1");
+    api->port = found_target_read(arena, texts_at(patroni->dcs_hosts, 0)).port;
     if (api->port == 0 && !text_equals(patroni->dcs_kind, "exhibitor"))
         api->port = json_number(section, "port", 0);
     if (api->port == 0)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "lib/data/list.h"
 #include "orchestrator/analysis/outage/service.h"
 
 const struct measure *measures_find(const struct measures *measures, const char *name)
@@ -18,13 +19,7 @@ static void add(struct arena *arena, struct measures *measures, struct measure m
 {
     if (!(measure.value > 0) && measure.step == 0)
         return;
-    if (measures->count == measures->room) {
-        size_t room = measures->room == 0 ? 16 : measures->room * 2;
-
-        measures->items = arena_grow(arena, measures->items, measures->room, room, sizeof measure);
-        measures->room = room;
-    }
-    measures->items[measures->count++] = measure;
+    *LIST_ADD(arena, *measures) = measure;
 }
 
 /* ---- the metrics of faults ---- */

@@ -23,7 +23,7 @@ struct measure {
 };
 
 struct measures {
-    size_t count, room;
+    size_t count;
     struct measure *items; /* each name once */
 };
 

@@ -166,11 +166,9 @@ static void place_run(struct sequence *sequence, const char *name)
 
     if (number == 0 || stat(folder, &about) != 0 || !S_ISDIR(about.st_mode))
         return;
-    if (number > sequence->wanted) {
-        sequence->parts = arena_grow(sequence->arena, sequence->parts, sequence->wanted, number,
-                                     sizeof *sequence->parts);
-        sequence->wanted = number;
-    }
+    while (number > sequence->wanted)
+        sequence->parts = arena_append(sequence->arena, sequence->parts, sequence->wanted++,
+                                       sizeof *sequence->parts, NULL);
     /* Of two directories with one number, neither can be trusted to be the run. */
     if (sequence->parts[number - 1].folder != NULL)
         sequence->reason =

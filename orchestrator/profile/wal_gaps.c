@@ -13,7 +13,7 @@
 #include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "orchestrator/audit/origin.h"
 #include "orchestrator/engine/parts/archive.h"
 #include "orchestrator/record/record.h"
@@ -149,7 +149,7 @@ static void add_segments(struct arena *arena, const struct segments *segments,
                 .at = {archive_timeline_at(primary, lsn + segments->bytes), lsn}};
 
             wal_name(file.at.timeline, lsn, segments->bytes, file.name);
-            ARRAY_APPEND(arena, missing->items, missing->count, file);
+            *LIST_ADD(arena, *missing) = file;
         }
     }
 }
@@ -167,7 +167,7 @@ static void add_histories(struct arena *arena, const struct ha_member *primary, 
                  i + 1 < count ? (uint32_t) history[i + 1].timeline : primary->timeline);
         if (file.at.lsn >= missing->first_lsn && file.at.lsn < end_lsn &&
             !values_has(listed, arena_strndup(arena, file.name, strcspn(file.name, "."))))
-            ARRAY_APPEND(arena, missing->items, missing->count, file);
+            *LIST_ADD(arena, *missing) = file;
     }
 }
 

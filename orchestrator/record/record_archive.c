@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/schema/schema_text.h"
 
 #define SCHEMA_FILE "orchestrator/record/archive.def"
@@ -55,7 +55,7 @@ struct record_archive record_archive_load(struct arena *arena, const struct reco
         if (problem != NULL)
             archive.problem =
                 arena_printf(arena, RECORD_ARCHIVE_FILE " line %zu: %s", object.line, problem);
-        ARRAY_APPEND(arena, archive.items, archive.count, object);
+        *LIST_ADD(arena, archive) = object;
     }
     if (file == NULL || ferror(file))
         archive.problem =

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/data/array.h"
 #include "lib/data/ledger_server.h"
+#include "lib/data/list.h"
 #include "orchestrator/record/record_loading.h"
 
 /* Copying a run on macOS adds a hidden ._NAME beside each file. */
@@ -33,7 +33,7 @@ static void note_server(struct record *record, uint64_t identity, const char *no
     if (identity == 0 || strcmp(node, LEDGER_UNKNOWN_NODE) == 0)
         return;
     const struct record_server server = {identity, arena_strdup(record->arena, node)};
-    ARRAY_APPEND(record->arena, record->servers.items, record->servers.count, server);
+    *LIST_ADD(record->arena, record->servers) = server;
 }
 
 static void note_beat(const struct first_pass *pass, const struct ledger *ledger, int64_t at_ns)
@@ -102,7 +102,7 @@ static void add_counts(struct ledger_counts *sum, const struct ledger_counts *co
     for (int kind = 0; kind <= LEDGER_END; kind++)
         sum->kinds[kind] += counts->kinds[kind];
     for (int role = 0; role <= LEDGER_DIRECT; role++)
-        for (int class = 0; class <= LEDGER_UNSENT; class ++)
+        for (int class = 0; class <= LEDGER_UNSENT; class++)
             sum->outcomes[role][class] += counts->outcomes[role][class];
 }
 

@@ -17,7 +17,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/text.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "lib/schema/schema_text.h"
 
 #define SCHEMA_FILE "orchestrator/record/samples.def"
@@ -47,7 +47,7 @@ static void add_gap(struct indexer *indexer, struct stream_gap gap)
 {
     struct record_stream *stream = indexer->stream;
 
-    ARRAY_APPEND(stream->arena, stream->gaps.items, stream->gaps.count, gap);
+    *LIST_ADD(stream->arena, stream->gaps) = gap;
     stream->thinned |= strcmp(gap.why, "thinned") == 0;
 }
 

@@ -469,7 +469,7 @@ static int by_offset(const void *left, const void *right)
 
 struct schedule {
     size_t count;
-    const char **lines; /* in the order of their offsets, however they came to be written */
+    const char **items; /* lines, in the order of their offsets, however they came to be written */
 };
 
 static enum status read_schedule(struct arena *arena, const struct replay *replay,
@@ -479,31 +479,28 @@ static enum status read_schedule(struct arena *arena, const struct replay *repla
     const char *path = arena_printf(arena, "%s/schedule.txt", folder);
     OWNED_FILE FILE *file = fopen(path, "re");
     OWNED_MEMORY char *line = NULL;
-    size_t size = 0, room = 64;
-    struct schedule schedule = {.lines = arena_array(arena, room, sizeof(char *))};
+    size_t size = 0;
+    struct schedule schedule = {0};
 
     if (file == NULL)
         return error_system(err, "could not open %s", path);
     while (getline(&line, &size, file) > 0) {
         OWNED_BUFFER struct buffer text = BUFFER(4 * 1024 * 1024);
 
-        if (schedule.count == room) {
-            schedule.lines = arena_grow(arena, schedule.lines, room, room * 2, sizeof(char *));
-            room *= 2;
-        }
         translate(replay, line, &text);
-        schedule.lines[schedule.count++] = arena_strdup(arena, buffer_text(&text));
+        LIST_ADD(arena, schedule, arena_strdup(arena, buffer_text(&text)));
     }
     if (ferror(file))
         return error_system(err, "could not read %s", path);
-    qsort(schedule.lines, schedule.count, sizeof(char *), by_offset);
+    if (schedule.count > 1)
+        qsort(schedule.items, schedule.count, sizeof(char *), by_offset);
     *ret_schedule = schedule;
     return STATUS_OK;
 }
 
 static const char *line_at(const struct schedule *schedule, size_t index)
 {
-    return index < schedule->count ? schedule->lines[index] : "(nothing)\n";
+    return index < schedule->count ? schedule->items[index] : "(nothing)\n";
 }
 
 enum status replay_compare(const struct replay *replay, const char *folder, bool *ret_same,

@@ -4,8 +4,8 @@
 #define ORDEAL_ORCHESTRATOR_RESULT_PLOTS_H
 
 #include "faults/metric.h"
+#include "lib/data/room.h"
 #include "orchestrator/analysis/injections.h"
-#include "orchestrator/analysis/room.h"
 #include "orchestrator/checks/limit.h"
 
 struct result;

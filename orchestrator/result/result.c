@@ -6,6 +6,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/utf8.h"
+#include "lib/data/list.h"
 #include "orchestrator/analysis/consumers/commits.h"
 #include "orchestrator/analysis/ledger/exposure.h"
 #include "orchestrator/analysis/outage/outage.h"
@@ -24,12 +25,8 @@ void texts_add(struct arena *arena, struct texts *texts, const char *format, ...
     va_start(args, format);
     utf8_format(text, sizeof text, format, args);
     va_end(args);
-    if (texts_has(*texts, text))
-        return;
-    const char **items =
-        arena_grow(arena, texts->items, texts->count, texts->count + 1, sizeof *items);
-    items[texts->count++] = arena_strdup(arena, text);
-    texts->items = items;
+    if (!texts_has(*texts, text))
+        LIST_ADD(arena, *texts, arena_strdup(arena, text));
 }
 
 /* --- checks ----------------------------------------------------------------------------------- */

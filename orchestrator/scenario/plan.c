@@ -491,9 +491,9 @@ static void write_stops(const struct scenario *scenario, struct buffer *text)
     for (size_t i = 0; i < scenario->stop_count; i++)
         buffer_printf(text, "stop     when %s is not met for %s\n", scenario->stops[i].probe->name,
                       units_duration_text(scenario->stops[i].false_for_ms, words, sizeof words));
-    for (size_t i = 0; i < scenario->query_count; i++) {
+    for (size_t i = 0; i < scenario->queries.count; i++) {
         buffer_puts(text, "stop     ");
-        prometheus_query_text(&scenario->queries[i], text);
+        prometheus_query_text(&scenario->queries.items[i], text);
         buffer_puts(text, "\n");
     }
 }

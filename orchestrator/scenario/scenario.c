@@ -42,9 +42,7 @@ struct sections {
 };
 
 #define SECTION(key, kind, member, ...)                                                            \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct sections, member), __VA_ARGS__        \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct sections, member), __VA_ARGS__}
 
 const struct yaml_field scenario_file_fields[] = {
     SECTION("schema", YAML_TEXT, schema, .required = true),
@@ -69,9 +67,7 @@ const struct yaml_field scenario_file_fields[] = {
 };
 
 #define MEMBER(key, kind, member, ...)                                                             \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct scenario, member), __VA_ARGS__        \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct scenario, member), __VA_ARGS__}
 
 const struct yaml_field scenario_repeat_fields[] = {
     MEMBER("times", YAML_INTEGER, repeat, .required = true, .minimum = 1, .maximum = REPEAT_MAX),
@@ -301,9 +297,7 @@ struct use_fields {
 };
 
 #define USE(key, kind, member, ...)                                                                \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct use_fields, member), __VA_ARGS__      \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct use_fields, member), __VA_ARGS__}
 
 const struct yaml_field scenario_steady_fields[] = {
     USE("probe", YAML_TEXT, probe, .schema = scenario_schema_probe_name, .required = true),
@@ -408,9 +402,7 @@ static bool read_query(struct scenario_reading *reading, const struct yaml_node 
     if (yaml_get(node, PROMETHEUS_KEY) == NULL)
         return false;
     yaml_read(node, scenario_query_fields, &query, reading->errors);
-    scenario->queries = arena_grow(reading->arena, scenario->queries, scenario->query_count,
-                                   scenario->query_count + 1, sizeof *scenario->queries);
-    scenario->queries[scenario->query_count++] =
+    *LIST_ADD(reading->arena, scenario->queries) =
         prometheus_query_read(query, scenario->file, reading->errors);
     return true;
 }
@@ -520,9 +512,7 @@ struct profile_fields {
 };
 
 #define PROFILE(key, kind, member, ...)                                                            \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct profile_fields, member), __VA_ARGS__  \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct profile_fields, member), __VA_ARGS__}
 
 const struct yaml_field profile_file_fields[] = {
     PROFILE("schema", YAML_TEXT, schema, .required = true),

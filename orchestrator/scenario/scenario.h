@@ -45,9 +45,9 @@ struct scenario {
     int64_t minimum_exposure;
     bool has_minimum_exposure;
     bool default_checks; /* its file names none */
-    size_t steady_count, stop_count, query_count, step_count;
+    size_t steady_count, stop_count, step_count;
     struct probe_use *steady, *stops;
-    struct prometheus_query *queries; /* the stop conditions that are no probes */
+    LIST_OF(struct prometheus_query) queries; /* the stop conditions that are no probes */
     struct step *steps;
     /* Through a connection string: */
     int64_t connections;      /* the most that it uses */

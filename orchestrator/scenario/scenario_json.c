@@ -33,9 +33,9 @@ static json_t *stops_json(const struct scenario *scenario)
 {
     json_t *list = uses_json(scenario->stops, scenario->stop_count);
 
-    for (size_t i = 0; i < scenario->query_count; i++)
+    for (size_t i = 0; i < scenario->queries.count; i++)
         json_array_append_new(list, json_pack("{s:s, s:o}", "probe", PROMETHEUS_KEY, PROMETHEUS_KEY,
-                                              prometheus_query_json(&scenario->queries[i])));
+                                              prometheus_query_json(&scenario->queries.items[i])));
     return list;
 }
 

@@ -11,11 +11,6 @@ enum { SETTLED_MS = 1000 }; /* room for the last observation of a fault that bui
 
 const char *const scenario_limited_checks[LIMITED_CHECKS] = {"recovery", "failover-time"};
 
-static void *copy_of(struct arena *arena, const void *items, size_t count, size_t size)
-{
-    return arena_grow(arena, items, count, count + 1, size);
-}
-
 /* ---- only-if ---- */
 
 enum { FEW_RECYCLED_BYTES = 64 << 20 }; /* a workload uses these up by itself */
@@ -98,7 +93,7 @@ static void add_rolling(struct arena *arena, const struct step *step, size_t sta
         part.name = arena_printf(arena, "%s.%zu", step->name, i);
         part.rolling = false;
         part.turn = (int64_t) i;
-        part.nodes = copy_of(arena, step->nodes, step->node_count, sizeof *step->nodes);
+        part.nodes = arena_copy(arena, step->nodes, step->node_count, sizeof *step->nodes);
         struct target *standby =
             step->kind == STEP_SWITCHOVER ? &part.nodes[0].target : &part.target;
         standby->nth = (int64_t) i;
@@ -250,10 +245,12 @@ struct scenario *scenario_resolve_for(struct arena *arena, const struct scenario
                                       const struct capacity *capacity)
 {
     const struct limits limits = limits_for(topology, settings, capacity);
-    struct scenario *scenario = copy_of(arena, written, 1, sizeof *written);
+    struct scenario *scenario = arena_copy(arena, written, 1, sizeof *written);
 
-    scenario->steps = copy_of(arena, written->steps, written->step_count, sizeof *written->steps);
-    scenario->stops = copy_of(arena, written->stops, written->stop_count, sizeof *written->stops);
+    scenario->steps =
+        arena_copy(arena, written->steps, written->step_count, sizeof *written->steps);
+    scenario->stops =
+        arena_copy(arena, written->stops, written->stop_count, sizeof *written->stops);
     const struct present present = {
         .manager = ha_of(topology, written->manager_must)->process != NULL,
         .topology = topology,

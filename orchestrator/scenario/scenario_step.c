@@ -32,9 +32,7 @@ struct step_fields {
 };
 
 #define FIELD(key, kind, member, ...)                                                              \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct step_fields, member), __VA_ARGS__     \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct step_fields, member), __VA_ARGS__}
 
 const struct yaml_field scenario_step_fields[] = {
     FIELD("name", YAML_TEXT, name),
@@ -103,10 +101,8 @@ static const struct yaml_node *with_pair(struct arena *arena, const struct yaml_
     struct yaml_node *longer = arena_alloc(arena, sizeof *longer);
 
     *longer = *mapping;
-    longer->keys = arena_grow(arena, mapping->keys, mapping->count, mapping->count + 1,
-                              sizeof(struct yaml_node *));
-    longer->items = arena_grow(arena, mapping->items, mapping->count, mapping->count + 1,
-                               sizeof(struct yaml_node *));
+    longer->keys = arena_copy(arena, mapping->keys, mapping->count, sizeof(struct yaml_node *));
+    longer->items = arena_copy(arena, mapping->items, mapping->count, sizeof(struct yaml_node *));
     longer->keys[mapping->count] = scalar_at(arena, mapping, key);
     longer->items[mapping->count] = scalar_at(arena, mapping, value);
     longer->count++;

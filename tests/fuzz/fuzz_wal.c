@@ -72,7 +72,7 @@ static bool segment_of(struct arena *arena, struct fuzz_bytes part, struct fuzz_
         size = number_at(content, SEGMENT_BYTES_AT);
         seal(content, size);
     }
-    *ret_segment = (struct fuzz_bytes){arena_grow(arena, content, size, size, 1), size};
+    *ret_segment = (struct fuzz_bytes){memcpy(arena_alloc(arena, size), content, size), size};
     return true;
 }
 

@@ -17,25 +17,19 @@ void topology_add_action(struct arena *arena, struct topology *topology,
                          struct topology_action action)
 {
     struct topology_action *slot = topology_action(topology, action.name);
-    size_t count = topology->actions.count;
 
-    if (slot == NULL) {
-        topology->actions.items =
-            arena_grow(arena, topology->actions.items, count, count + 1, sizeof action);
-        slot = &topology->actions.items[topology->actions.count++];
-    }
+    if (slot == NULL)
+        slot = LIST_ADD(arena, topology->actions);
     *slot = action;
 }
 
 #define ACTION(key, kind, ...)                                                                     \
-    {                                                                                              \
-        .name = #key, .type = kind, .offset = offsetof(struct topology_action, key), __VA_ARGS__   \
-    }
+    {.name = #key, .type = kind, .offset = offsetof(struct topology_action, key), __VA_ARGS__}
 #define WAIT(key, member)                                                                          \
-    {                                                                                              \
-        .name = key, .type = YAML_DURATION, .offset = offsetof(struct topology_action, member),    \
-        .maximum = ACTION_WAIT_MAX_MS                                                              \
-    }
+    {.name = key,                                                                                  \
+     .type = YAML_DURATION,                                                                        \
+     .offset = offsetof(struct topology_action, member),                                           \
+     .maximum = ACTION_WAIT_MAX_MS}
 
 const struct yaml_field topology_action_fields[] = {
     ACTION(name, YAML_TEXT, .required = true),

@@ -48,9 +48,7 @@ enum status topology_add_member(struct arena *arena, struct topology_url *url, c
     EACH (other, url->members)
         if (strcmp(other->name, member.name) == 0)
             return error_set(err, STATUS_INVALID, "member %s is given twice", member.name);
-    url->members.items = arena_grow(arena, url->members.items, url->members.count,
-                                    url->members.count + 1, sizeof member);
-    url->members.items[url->members.count++] = member;
+    *LIST_ADD(arena, url->members) = member;
     return STATUS_OK;
 }
 

@@ -138,11 +138,7 @@ static enum status parse_count(struct scanner *scanner, const char *text, size_t
 
 static void add_name(struct scanner *scanner, struct quorum_set *set, const char *name)
 {
-    const char **names =
-        arena_grow(scanner->arena, set->names, set->count, set->count + 1, sizeof *names);
-
-    names[set->count++] = name;
-    set->names = names;
+    set->names = arena_append(scanner->arena, set->names, set->count++, sizeof name, &name);
     set->wildcard = set->wildcard || strcmp(name, "*") == 0;
 }
 

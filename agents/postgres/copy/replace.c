@@ -19,6 +19,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 
 #define MIB INT64_C(1048576)
 
@@ -36,7 +37,7 @@ struct work {
     const struct data_layout *layout;
     struct arena *arena;
     size_t count;
-    struct part *parts; /* the data directory first */
+    struct part *items; /* the data directory first */
 };
 
 typedef enum status part_action(const struct work *work, const struct part *part,
@@ -140,9 +141,8 @@ static void add_part(struct work *work, struct part part)
     if (stat(part.directory, &info) == 0)
         part.device = info.st_dev;
     else if (work->count > 0)
-        part.device = work->parts[0].device;
-    work->parts = arena_grow(work->arena, work->parts, work->count, work->count + 1, sizeof part);
-    work->parts[work->count++] = part;
+        part.device = work->items[0].device;
+    *LIST_ADD(work->arena, *work) = part;
 }
 
 static void list_parts(struct work *work)
@@ -178,7 +178,7 @@ static enum status each_part(const struct work *work, part_action *action, struc
     enum status status = acting_begin(work->layout->session, &acting, err);
 
     for (size_t i = 0; status == STATUS_OK && i < work->count; i++)
-        status = action(work, &work->parts[i], err);
+        status = action(work, &work->items[i], err);
     return status;
 }
 
@@ -272,7 +272,7 @@ static bool passes_through(const struct work *work, const struct part *part)
 static bool takes_room(const struct work *work, const struct part *part, dev_t device)
 {
     return part->device == device ||
-           (work->parts[0].device == device && passes_through(work, part));
+           (work->items[0].device == device && passes_through(work, part));
 }
 
 /* What the copy puts on the file system of that part. */
@@ -281,9 +281,9 @@ static int64_t needed_bytes(const struct work *work, const struct part *part, bo
     int64_t bytes = 0;
 
     for (size_t i = 0; i < work->count; i++)
-        if (takes_room(work, &work->parts[i], part->device) &&
-            (with_wal || work->parts[i].kind != PART_WAL))
-            bytes += work->parts[i].bytes;
+        if (takes_room(work, &work->items[i], part->device) &&
+            (with_wal || work->items[i].kind != PART_WAL))
+            bytes += work->items[i].bytes;
     return bytes;
 }
 
@@ -293,7 +293,7 @@ static int64_t old_bytes(const struct work *work, const struct part *part)
 
     for (size_t i = 0; i < work->count; i++) {
         const json_t *paths =
-            work->parts[i].device == part->device ? old_data(work, &work->parts[i]) : NULL;
+            work->items[i].device == part->device ? old_data(work, &work->items[i]) : NULL;
 
         for (size_t j = 0; j < json_array_size(paths); j++)
             bytes += tree_bytes(json_string_value(json_array_get(paths, j)));
@@ -324,8 +324,8 @@ static enum status require_space(const struct work *work, const struct part *par
 static bool must_delete_first(const struct work *work)
 {
     for (size_t i = 0; i < work->count; i++)
-        if (!fits_beside(work, &work->parts[i]) ||
-            (work->parts[i].kind == PART_TABLESPACE && work->replacement->from_archive))
+        if (!fits_beside(work, &work->items[i]) ||
+            (work->items[i].kind == PART_TABLESPACE && work->replacement->from_archive))
             return true;
     return false;
 }
@@ -345,7 +345,7 @@ static enum status prepare(struct work *work, struct error *err)
 
 static enum status install_entry(const struct work *work, const char *name, struct error *err)
 {
-    const char *from = tree_path(work->arena, work->parts[0].staging, name);
+    const char *from = tree_path(work->arena, work->items[0].staging, name);
     const char *to = tree_path(work->arena, work->layout->data, name);
 
     if (strcmp(name, "pg_wal") == 0)
@@ -353,7 +353,7 @@ static enum status install_entry(const struct work *work, const char *name, stru
                                           : tree_remove(from, err);
     if (pg_is_data_entry(name))
         return tree_move(from, to, err);
-    return other_files_install(work->layout, work->parts[0].staging, name, err);
+    return other_files_install(work->layout, work->items[0].staging, name, err);
 }
 
 static enum status link_tablespace(const struct work *work, const struct part *part,
@@ -367,7 +367,7 @@ static enum status link_tablespace(const struct work *work, const struct part *p
 /* In the archiver's copy: a directory in pg_tblspc, unless it is inside the data directory. */
 static const char *staged_tablespace(const struct work *work, const struct part *part)
 {
-    const char *data = work->layout->data, *staging = work->parts[0].staging;
+    const char *data = work->layout->data, *staging = work->items[0].staging;
     const char *location = tree_resolved(work->arena, part->directory);
     const char *usual = arena_printf(work->arena, "%s/pg_tblspc/%s", staging, part->oid);
 
@@ -422,7 +422,7 @@ static enum status create_staging(const struct work *work, const struct part *pa
 
 static enum status copy(const struct work *work, struct error *err)
 {
-    const char *version = tree_path(work->arena, work->parts[0].staging, "PG_VERSION");
+    const char *version = tree_path(work->arena, work->items[0].staging, "PG_VERSION");
     struct error removal = {0};
     enum status status = each_part(work, create_staging, err);
 

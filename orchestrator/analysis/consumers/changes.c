@@ -78,7 +78,8 @@ static void take_new(struct comparison *c, size_t slot, const struct ledger_reco
 
     if (at->lsn <= c->session_lsn || (acked_ns != 0 && at->seq < client->highest))
         add_record(c, &c->changes.reordered, at);
-    if (c->commits->has_final && !token_is_final(c->commits->tokens->lists[slot].state[at->seq]))
+    if (c->commits->has_final &&
+        !token_is_final(c->commits->tokens->lists.items[slot].state[at->seq]))
         add_record(c, &c->changes.phantoms, at);
     c->changes.behind_phantom += at->lsn <= c->highest_lsn;
     c->changes.delivered++;
@@ -144,14 +145,15 @@ static void find_gaps(struct comparison *c, size_t slot)
     const struct tokens *tokens = c->commits->tokens;
     const struct client_changes *client = &c->clients[slot];
 
-    for (uint64_t seq = 1; seq <= tokens->lists[slot].highest; seq++) {
-        const uint16_t *state = &tokens->lists[slot].state[seq];
+    for (uint64_t seq = 1; seq <= tokens->lists.items[slot].highest; seq++) {
+        const uint16_t *state = &tokens->lists.items[slot].state[seq];
         int64_t acked_ns = c->commits->acked_ns[slot][seq];
 
         if (client->delivered[seq] || !token_is_final(*state) || !may_have_committed(state))
             continue;
         if (c->changes.caught_up || (acked_ns != 0 && seq < client->highest))
-            add(c->analysis->arena, &c->changes.gaps, tokens->walk.clients[slot].id, seq, acked_ns);
+            add(c->analysis->arena, &c->changes.gaps, tokens->walk.clients.items[slot].id, seq,
+                acked_ns);
         else
             c->changes.outstanding++;
     }
@@ -166,17 +168,18 @@ struct changes changes_of(struct analysis *analysis, int64_t lag_ns)
         .analysis = analysis,
         .commits = commits,
         .changes.outages.arena = arena,
-        .clients = arena_array(arena, tokens->list_count + 1, sizeof(struct client_changes)),
+        .clients = arena_array(arena, tokens->lists.count + 1, sizeof(struct client_changes)),
         .stalls = periods_of_stalls(analysis->record, 1U << LEDGER_WORKLOAD, arena),
         .chart = time_grid_add(&commits->charts, "stream_delay", NULL, "ms"),
         .lag_ns = lag_ns};
 
     if (c.stalls.count > 0) /* the last is the time after the load, in which the consumer runs */
         c.stalls.count--;
-    for (size_t i = 0; i < tokens->list_count; i++)
-        c.clients[i].delivered = arena_array(arena, tokens->lists[i].highest + 1, sizeof(bool));
+    for (size_t i = 0; i < tokens->lists.count; i++)
+        c.clients[i].delivered =
+            arena_array(arena, tokens->lists.items[i].highest + 1, sizeof(bool));
     c.changes.problem = record_read_consumer(analysis->record, CONSUMER_FILE, take_record, &c);
-    for (size_t i = 0; i < tokens->list_count; i++)
+    for (size_t i = 0; i < tokens->lists.count; i++)
         find_gaps(&c, i);
     c.changes.delay_p99_ns = (int64_t) histogram_percentile(&c.delays_us, 99) * 1000;
     return c.changes;

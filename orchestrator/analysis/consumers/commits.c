@@ -58,10 +58,10 @@ const struct collector commits_collector = {
 static int64_t **find_acknowledgments(const struct tokens *tokens, struct analysis *analysis)
 {
     struct ack_times *times = pass_result(analysis, &commits_collector);
-    int64_t **acked_ns = arena_array(analysis->arena, tokens->list_count + 1, sizeof *acked_ns);
+    int64_t **acked_ns = arena_array(analysis->arena, tokens->lists.count + 1, sizeof *acked_ns);
 
-    for (size_t i = 0; i < tokens->list_count; i++)
-        acked_ns[i] = times_through(times, i, tokens->lists[i].highest);
+    for (size_t i = 0; i < tokens->lists.count; i++)
+        acked_ns[i] = times_through(times, i, tokens->lists.items[i].highest);
     return acked_ns;
 }
 

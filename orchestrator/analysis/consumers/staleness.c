@@ -33,9 +33,10 @@ static int64_t first_missing_ns(const struct commits *commits, uint32_t client, 
 {
     size_t slot = walk_slot(&commits->tokens->walk, client);
 
-    if (slot >= commits->tokens->list_count || view->seq >= commits->tokens->lists[slot].highest)
+    if (slot >= commits->tokens->lists.count ||
+        view->seq >= commits->tokens->lists.items[slot].highest)
         return 0;
-    const struct token_list *list = &commits->tokens->lists[slot];
+    const struct token_list *list = &commits->tokens->lists.items[slot];
     for (view->missing = MAX(view->missing, view->seq + 1); view->missing <= list->highest;
          view->missing++)
         if (commits->acked_ns[slot][view->missing] != 0 &&

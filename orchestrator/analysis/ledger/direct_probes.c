@@ -10,6 +10,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/data/list.h"
+#include "lib/data/room.h"
 #include "orchestrator/analysis/series.h"
 
 enum { LATE_BEAT_MS = 100 }; /* a heartbeat is due every 50 ms */
@@ -26,18 +28,17 @@ struct probe {        /* one client */
 };
 
 struct attempts { /* on one node */
-    size_t count, room;
+    struct room room;
+    size_t count;
     struct attempt *items;
 };
 
 struct direct_probes {
     const struct record *record;
     struct arena *arena;
-    size_t first_room;
     struct attempts nodes[WALK_NODES_MAX];
-    struct probe *clients; /* by slot */
-    size_t slots;
-    bool *keeps; /* by ledger: it has probes on kept connections */
+    LIST_OF(struct probe) clients; /* by slot */
+    bool *keeps;                   /* by ledger: it has probes on kept connections */
     bool any_keeps;
 };
 
@@ -48,10 +49,6 @@ struct direct_probes *direct_probes_new(const struct record *record, struct aren
     probes->record = record;
     probes->arena = arena;
     probes->keeps = arena_array(arena, record->ledger_count + 1, sizeof *probes->keeps);
-    /* Room for all attempts on each node avoids copies; pages that stay unused take no memory. */
-    probes->first_room = 256;
-    for (int class = 0; class <= LEDGER_UNSENT; class ++)
-        probes->first_room += record->ledger_counts.outcomes[LEDGER_DIRECT][class];
     return probes;
 }
 
@@ -60,25 +57,15 @@ static void add_attempt(struct direct_probes *probes, const struct walk *walk, i
     struct attempts *attempts = &probes->nodes[walk->node];
     bool answered = walk->at->class != LEDGER_UNSENT && walk->at->class != LEDGER_IN_DOUBT;
 
-    if (attempts->count == attempts->room) {
-        size_t room = attempts->room == 0 ? probes->first_room : attempts->room * 2;
-        attempts->items = arena_grow(probes->arena, attempts->items, attempts->room, room,
-                                     sizeof *attempts->items);
-        attempts->room = room;
-    }
-    attempts->items[attempts->count++] =
-        (struct attempt){begun_ns, walk->at->done_ns, (uint32_t) walk->file, answered};
+    ROOM_APPEND(*attempts, probes->arena,
+                ((struct attempt){begun_ns, walk->at->done_ns, (uint32_t) walk->file, answered}));
 }
 
 static struct probe *probe_of(struct direct_probes *probes, size_t slot)
 {
-    if (slot >= probes->slots) {
-        size_t slots = slot * 2 + 64;
-        probes->clients = arena_grow(probes->arena, probes->clients, probes->slots, slots,
-                                     sizeof *probes->clients);
-        probes->slots = slots;
-    }
-    return &probes->clients[slot];
+    while (slot >= probes->clients.count)
+        LIST_ADD(probes->arena, probes->clients);
+    return &probes->clients.items[slot];
 }
 
 static void add_transaction(struct direct_probes *probes, const struct walk *walk,

@@ -3,6 +3,7 @@
 
 #include "orchestrator/analysis/periods.h"
 
+#include "lib/data/list.h"
 #include "orchestrator/analysis/series.h"
 
 /* The last outcome of a client, until its upper bound is known. */
@@ -24,13 +25,10 @@ struct examination {
 
 static struct loss_span *span_of(struct arena *arena, struct loss *loss, uint32_t timeline)
 {
-    for (size_t i = 0; i < loss->span_count; i++)
-        if (loss->spans[i].timeline == timeline)
-            return &loss->spans[i];
-    loss->spans =
-        arena_grow(arena, loss->spans, loss->span_count, loss->span_count + 1, sizeof *loss->spans);
-    loss->spans[loss->span_count].timeline = timeline;
-    return &loss->spans[loss->span_count++];
+    for (size_t i = 0; i < loss->spans.count; i++)
+        if (loss->spans.items[i].timeline == timeline)
+            return &loss->spans.items[i];
+    return LIST_ADD(arena, loss->spans, .timeline = timeline);
 }
 
 static void keep_oldest(struct loss *loss)
@@ -201,8 +199,8 @@ int64_t loss_rpo_ns(const struct loss *loss, const struct tokens *tokens,
 {
     int64_t longest_ns = 0;
 
-    for (size_t i = 0; i < loss->span_count; i++) {
-        const struct loss_span *span = &loss->spans[i];
+    for (size_t i = 0; i < loss->spans.count; i++) {
+        const struct loss_span *span = &loss->spans.items[i];
         int64_t length_ns = end_of_service(span, tokens, faults) - span->commits.first_ns;
         if (length_ns > longest_ns)
             longest_ns = length_ns;
@@ -221,8 +219,8 @@ struct interval loss_rpo_interval(const struct loss *loss, const struct tokens *
     EACH (fault, *faults)
         clocks_ns = fault->error_ns > clocks_ns ? fault->error_ns : clocks_ns;
     clocks_ns += tokens->walk.record->ledgers_error_ns;
-    for (size_t i = 0; i < loss->span_count; i++) {
-        const struct loss_span *span = &loss->spans[i];
+    for (size_t i = 0; i < loss->spans.count; i++) {
+        const struct loss_span *span = &loss->spans.items[i];
         int64_t first_ns = span->commits.first_ns, end_ns = end_of_service(span, tokens, faults);
         int64_t least_ns = periods_earliest_ns(&stalls, end_ns) - first_ns;
         int64_t most_ns = end_ns - periods_earliest_ns(&stalls, first_ns);
@@ -238,8 +236,8 @@ void loss_examine(struct tokens *tokens, const struct history *history, struct l
     struct examination exam = {.tokens = tokens, .history = history, .loss = ret_loss};
 
     *ret_loss = (struct loss){0};
-    exam.pending = arena_array(arena, tokens->walk.client_count + 1, sizeof *exam.pending);
-    exam.lost_on = arena_array(arena, tokens->walk.client_count + 1, sizeof *exam.lost_on);
+    exam.pending = arena_array(arena, tokens->walk.clients.count + 1, sizeof *exam.pending);
+    exam.lost_on = arena_array(arena, tokens->walk.clients.count + 1, sizeof *exam.lost_on);
     walk_begin(&exam.walk, tokens->walk.record, arena); /* the same files give the same slots */
     while (walk_next(&exam.walk)) {
         if (exam.walk.slot == SIZE_MAX)
@@ -249,7 +247,7 @@ void loss_examine(struct tokens *tokens, const struct history *history, struct l
         else if (exam.walk.at->kind == LEDGER_READ)
             examine_read(&exam);
     }
-    for (size_t slot = 0; slot < tokens->walk.client_count; slot++)
+    for (size_t slot = 0; slot < tokens->walk.clients.count; slot++)
         if (exam.pending[slot].set)
             settle(&exam, &exam.pending[slot], UINT64_MAX);
     keep_oldest(ret_loss);

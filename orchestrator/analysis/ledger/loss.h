@@ -11,8 +11,9 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_LOSS_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_LOSS_H
 
+#include "lib/data/list.h"
+#include "lib/data/room.h"
 #include "orchestrator/analysis/ledger/tokens.h"
-#include "orchestrator/analysis/room.h"
 
 enum { LOST_COMMITS_KEPT = 1000 };
 
@@ -22,6 +23,11 @@ struct lost_commit {
     uint64_t seq, lsn; /* lsn: read inside its transaction; 0: unknown */
     const char *node;  /* that acknowledged it */
     enum ledger_level level;
+};
+
+struct loss_span {
+    uint32_t timeline;
+    struct commit_span commits;
 };
 
 struct loss {
@@ -34,11 +40,7 @@ struct loss {
     uint64_t present_after; /* present, though certainly written behind the fork */
     uint64_t rpo_bytes;     /* at least: highest lost position minus the end of its timeline */
     int64_t oldest_ack_ns;  /* of the acknowledged and absent ones; 0 when there are none */
-    size_t span_count;
-    struct loss_span { /* the same ones by timeline */
-        uint32_t timeline;
-        struct commit_span commits;
-    } * spans;
+    LIST_OF(struct loss_span) spans;            /* the same ones by timeline */
     uint64_t by_level[LEDGER_REMOTE_APPLY + 1]; /* acknowledged and absent, by level in force */
     ROOM_LIST(struct lost_commit) oldest;       /* LOST_COMMITS_KEPT of them at most, in order */
     struct {

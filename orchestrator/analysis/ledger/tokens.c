@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/data/list.h"
 #include "orchestrator/analysis/ledger/count_text.h"
 
 void commit_span_add(struct commit_span *span, int64_t done_ns)
@@ -45,17 +46,9 @@ enum ledger_level tokens_promised_level(const struct record *record)
 
 static struct token_list *list_of(struct tokens *tokens, size_t slot)
 {
-    if (slot >= tokens->list_room) {
-        size_t room = tokens->list_room == 0 ? 64 : tokens->list_room;
-        while (room <= slot)
-            room *= 2;
-        tokens->lists = arena_grow(tokens->analysis->arena, tokens->lists, tokens->list_room, room,
-                                   sizeof *tokens->lists);
-        tokens->list_room = room;
-    }
-    if (slot >= tokens->list_count)
-        tokens->list_count = slot + 1;
-    return &tokens->lists[slot];
+    while (slot >= tokens->lists.count)
+        LIST_ADD(tokens->analysis->arena, tokens->lists);
+    return &tokens->lists.items[slot];
 }
 
 /*
@@ -94,9 +87,7 @@ static void note_timeline(struct tokens *tokens, uint32_t timeline, int64_t done
             known->first_ack_ns = done_ns;
         return;
     }
-    tokens->timelines.items = arena_grow(tokens->analysis->arena, tokens->timelines.items, count,
-                                         count + 1, sizeof(struct token_timeline));
-    tokens->timelines.items[tokens->timelines.count++] = (struct token_timeline){timeline, done_ns};
+    LIST_ADD(tokens->analysis->arena, tokens->timelines, timeline, done_ns);
 }
 
 static void note_intent_time(struct tokens *tokens, int64_t sent_ns)
@@ -160,7 +151,7 @@ static bool count_acknowledged(struct tokens *tokens, const struct walk *walk)
 static void check_previous_wait(struct tokens *tokens, const struct walk *walk)
 {
     struct token_writer *writer = &tokens->writers[walk->node];
-    struct token_list *list = &tokens->lists[walk->slot];
+    struct token_list *list = &tokens->lists.items[walk->slot];
     struct token_ack last = list->last;
 
     list->last =
@@ -242,9 +233,9 @@ uint16_t *tokens_state(const struct tokens *tokens, uint32_t client, uint64_t se
 {
     size_t slot = walk_slot(&tokens->walk, client);
 
-    if (slot >= tokens->list_count || seq == 0 || seq > tokens->lists[slot].highest)
+    if (slot >= tokens->lists.count || seq == 0 || seq > tokens->lists.items[slot].highest)
         return NULL;
-    return &tokens->lists[slot].state[seq];
+    return &tokens->lists.items[slot].state[seq];
 }
 
 static void *begin_pass(struct analysis *analysis)
@@ -260,7 +251,7 @@ static void end_pass(void *state, const struct walk *walk)
 {
     struct tokens *tokens = state;
 
-    assert(tokens->list_count <= walk->client_count);
+    assert(tokens->lists.count <= walk->clients.count);
     tokens->walk = *walk;
     EACH (seen, tokens->reads) {
         uint16_t *token = tokens_state(tokens, seen->client, seen->seq);
@@ -288,8 +279,8 @@ struct tokens *tokens_of(struct analysis *analysis)
 /* Tokens below a client's highest one of which nothing was recorded. */
 static void find_gaps(const struct tokens *tokens, struct reasons *holes)
 {
-    for (size_t slot = 0; slot < tokens->list_count; slot++) {
-        const struct token_list *list = &tokens->lists[slot];
+    for (size_t slot = 0; slot < tokens->lists.count; slot++) {
+        const struct token_list *list = &tokens->lists.items[slot];
         uint64_t missing = 0;
         uint64_t first = 0;
         for (uint64_t seq = list->highest; seq >= 1; seq--)
@@ -300,7 +291,7 @@ static void find_gaps(const struct tokens *tokens, struct reasons *holes)
         if (missing > 0)
             reasons_add(holes, "the ledger lacks %s of client %u, first number %" PRIu64,
                         count_text(holes->arena, missing, "transaction"),
-                        tokens->walk.clients[slot].id, first);
+                        tokens->walk.clients.items[slot].id, first);
     }
 }
 
@@ -327,10 +318,10 @@ static void count_stranger(const struct tokens *tokens, size_t slot, uint64_t fi
 {
     uint64_t reserved = 0;
 
-    if (slot < tokens->list_count) {
-        size_t file = tokens->walk.clients[slot].file;
+    if (slot < tokens->lists.count) {
+        size_t file = tokens->walk.clients.items[slot].file;
         if (!tokens->walk.record->ledgers[file].ledger.ended)
-            reserved = tokens->lists[slot].reserved;
+            reserved = tokens->lists.items[slot].reserved;
     }
     if (reserved >= first) {
         uint64_t end = reserved < last ? reserved : last;
@@ -345,11 +336,11 @@ static void mark_range(struct tokens *tokens, const struct present_range *range,
                        struct token_strangers *strangers)
 {
     size_t slot = walk_slot(&tokens->walk, range->client);
-    uint64_t highest = slot < tokens->list_count ? tokens->lists[slot].highest : 0;
+    uint64_t highest = slot < tokens->lists.count ? tokens->lists.items[slot].highest : 0;
     uint64_t end = range->last < highest ? range->last : highest;
 
     if (range->first <= end) {
-        uint16_t *state = tokens->lists[slot].state;
+        uint16_t *state = tokens->lists.items[slot].state;
         for (uint64_t seq = range->first; seq <= end; seq++)
             state[seq] |= TOKEN_PRESENT;
     }
@@ -376,8 +367,8 @@ struct token_strangers tokens_mark(struct tokens *tokens, const struct present *
 void tokens_count(const struct tokens *tokens, uint64_t *histogram)
 {
     memset(histogram, 0, TOKEN_STATES * sizeof *histogram);
-    for (size_t slot = 0; slot < tokens->list_count; slot++) {
-        const struct token_list *list = &tokens->lists[slot];
+    for (size_t slot = 0; slot < tokens->lists.count; slot++) {
+        const struct token_list *list = &tokens->lists.items[slot];
         for (uint64_t seq = 1; seq <= list->highest; seq++)
             histogram[list->state[seq]]++;
     }

@@ -8,8 +8,9 @@
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_TOKENS_H
 #define ORDEAL_ORCHESTRATOR_CHECKS_TOKENS_H
 
+#include "lib/data/list.h"
+#include "lib/data/room.h"
 #include "orchestrator/analysis/pass.h"
-#include "orchestrator/analysis/room.h"
 #include "orchestrator/analysis/samples/sync_set.h"
 #include "orchestrator/analysis/samples/unflushed.h"
 
@@ -78,8 +79,7 @@ struct token_read {
 
 struct tokens {
     struct walk walk; /* at its end; its slots index `lists` */
-    size_t list_count, list_room;
-    struct token_list *lists;
+    LIST_OF(struct token_list) lists;
     uint64_t contradictions; /* a second and different outcome, an acknowledgement without intent */
     uint64_t impossible;     /* sequences that no ledger of this size can hold */
     uint64_t garbage_reads;  /* a token read that nobody attempted */

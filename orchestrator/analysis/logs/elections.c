@@ -11,7 +11,7 @@
 #include <sys/param.h>
 
 #include "lib/base/clock.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "orchestrator/analysis/logs/log_lines.h"
 
 enum { HALF_SECOND_MS = 500 };
@@ -34,8 +34,7 @@ static void search_log(struct arena *arena, const struct log_file *log, int64_t 
             continue;
         const struct period period = {
             MIN(lost_ns != 0 ? lost_ns : ns, ns - HALF_SECOND_MS * NS_PER_MS), ns};
-        ARRAY_APPEND(arena, found->items, found->count,
-                     ((struct election){log->node, strtoll(term + strlen(won), NULL, 10), period}));
+        LIST_ADD(arena, *found, log->node, strtoll(term + strlen(won), NULL, 10), period);
         periods_add(&found->without_leader, period.from_ns, period.until_ns);
         lost_ns = 0;
     }

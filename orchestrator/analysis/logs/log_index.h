@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "lib/data/log_time.h"
+#include "lib/data/room.h"
 #include "orchestrator/analysis/logs/log_lines.h"
-#include "orchestrator/analysis/room.h"
 
 struct log_entry {
     int64_t rank; /* for the caller; series_sort_items() sorts by it */

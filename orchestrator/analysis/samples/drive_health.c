@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "faults/fault.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 
 #define WARNING_PREFIX "drive health of "
 
@@ -18,9 +18,8 @@ struct evaluation {
     struct arena *arena;
     bool in_run;
     struct drive_findings findings;
-    struct sample_drive *firsts; /* the first reading of each drive */
-    size_t first_count;
-    struct opt_int message_us; /* of the kernel's message in the previous sample */
+    LIST_OF(struct sample_drive) firsts; /* the first reading of each drive */
+    struct opt_int message_us;           /* of the kernel's message in the previous sample */
 };
 
 static void add(struct evaluation *self, struct drive_finding finding)
@@ -31,7 +30,7 @@ static void add(struct evaluation *self, struct drive_finding finding)
             return;
         }
     }
-    ARRAY_APPEND(self->arena, self->findings.items, self->findings.count, finding);
+    *LIST_ADD(self->arena, self->findings) = finding;
 }
 
 static void add_problem(struct evaluation *self, const char *text)
@@ -93,11 +92,11 @@ static const struct sample_drive *first_reading(const struct evaluation *self, s
     const struct sample_drive *renamed = NULL;
 
     for (size_t i = 0; i < count; i++) {
-        if (strcmp(self->firsts[i].serial, drive->serial) != 0)
+        if (strcmp(self->firsts.items[i].serial, drive->serial) != 0)
             continue;
-        if (strcmp(self->firsts[i].name, drive->name) == 0)
-            return &self->firsts[i];
-        renamed = drive->serial[0] != '\0' ? &self->firsts[i] : NULL;
+        if (strcmp(self->firsts.items[i].name, drive->name) == 0)
+            return &self->firsts.items[i];
+        renamed = drive->serial[0] != '\0' ? &self->firsts.items[i] : NULL;
     }
     return renamed;
 }
@@ -112,7 +111,7 @@ static void check_counters(struct evaluation *self, size_t known, struct sample_
     if (first == NULL) {
         drive.name = arena_strdup(self->arena, drive.name);
         drive.serial = arena_strdup(self->arena, drive.serial);
-        ARRAY_APPEND(self->arena, self->firsts, self->first_count, drive);
+        *LIST_ADD(self->arena, self->firsts) = drive;
         return;
     }
     check_counter(self, drive.name, first->media_errors, drive.media_errors, "media error", "");
@@ -124,7 +123,7 @@ static void check_counters(struct evaluation *self, size_t known, struct sample_
 
 static void check_logs(struct evaluation *self, const struct nvme_sample *sample)
 {
-    size_t known = self->first_count;
+    size_t known = self->firsts.count;
 
     EACH (drive, sample->drives) {
         check_warning(self, drive);

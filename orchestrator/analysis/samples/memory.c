@@ -2,7 +2,7 @@
 #include "orchestrator/analysis/samples/memory.h"
 
 #include "lib/base/clock.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 enum { BASELINE_MS = 60000, BASELINE_LEAST_MS = 1000, WINDOW_MOST_MS = 2 * MEMORY_WINDOW_MS };
@@ -70,7 +70,7 @@ static struct sample sample_of(const struct sample_cursor *at)
 static bool read_up_to(struct samples *samples, size_t index)
 {
     while (samples->count <= index && samples_next(&samples->cursor))
-        ARRAY_APPEND(samples->arena, samples->items, samples->count, sample_of(&samples->cursor));
+        *LIST_ADD(samples->arena, *samples) = sample_of(&samples->cursor);
     return index < samples->count;
 }
 

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "lib/data/array.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 struct reading {
@@ -16,9 +15,9 @@ struct reading {
 
 static struct sync_set_gap *open_gap(struct sync_set *set, const char *node, int64_t from_ns)
 {
-    set->gaps = array_extend(set->arena, set->gaps, set->count, sizeof *set->gaps);
-    set->gaps[set->count] =
-        (struct sync_set_gap){.node = node, .from_ns = from_ns, .to_ns = INT64_MAX};
+    struct sync_set_gap gap = {.node = node, .from_ns = from_ns, .to_ns = INT64_MAX};
+
+    set->gaps = arena_append(set->arena, set->gaps, set->count, sizeof gap, &gap);
     return &set->gaps[set->count++];
 }
 

@@ -10,6 +10,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/os/host_lookup.h"
 #include "orchestrator/deploy/consent.h"
 #include "orchestrator/deploy/database/hba_text.h"
@@ -38,9 +39,7 @@ static void add(const struct database_plan *plan, struct logins *logins, struct 
 {
     if (plan->accounts[login.account].user == NULL)
         return;
-    logins->items =
-        arena_grow(plan->arena, logins->items, logins->count, logins->count + 1, sizeof login);
-    logins->items[logins->count++] = login;
+    *LIST_ADD(plan->arena, *logins) = login;
 }
 
 /* Without a replication user, a standby that Ordeal rebuilds uses the superuser. */

@@ -18,8 +18,7 @@ struct remote_command pooler_command(const struct database_plan *plan, const cha
     const char *words[] = {function, first, second};
 
     return (struct remote_command){.script = database_pooler_sh,
-                                   .arguments =
-                                       arena_grow(plan->arena, words, 3, 4, sizeof *words)};
+                                   .arguments = arena_copy(plan->arena, words, 3, sizeof *words)};
 }
 
 struct pooler_file *pooler_file(const struct database_plan *plan, struct database_host *host,

@@ -64,7 +64,7 @@ static void describe_control(struct describing *describing)
 
 const char *describe_unit_of(struct arena *arena, const struct found_server *server)
 {
-    struct text_list parts = text_list_words(arena, server->cgroup, "/");
+    struct texts parts = texts_words(arena, server->cgroup, "/");
 
     for (size_t i = parts.count; i > 0; i--)
         if (text_equals(strrchr(parts.items[i - 1], '.'), ".service"))

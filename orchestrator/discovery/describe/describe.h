@@ -6,8 +6,8 @@
 #include "orchestrator/discovery/facts.h"
 
 struct description {
-    const char *text;         /* YAML with comments */
-    struct text_list guesses; /* "KEY: REASON", one for each "# guess:" in the text */
+    const char *text;     /* YAML with comments */
+    struct texts guesses; /* "KEY: REASON", one for each "# guess:" in the text */
 };
 
 /* The cluster has a primary and a client, and its members have the same paths and port. */

@@ -23,7 +23,7 @@ static const struct {
 static const char *setup_problem(const struct found_archiver *archiver)
 {
     for (size_t i = 0; i < sizeof obstacles / sizeof obstacles[0]; i++)
-        if (text_list_has(&archiver->obstacles, obstacles[i].name))
+        if (texts_has(archiver->obstacles, obstacles[i].name))
             return obstacles[i].reason;
     if (archiver->program == NULL)
         return "the archiver's program was not found; fill in its path";
@@ -41,8 +41,8 @@ static const char *member_problem(const struct describing *describing,
 
     if (text_equals(own->program, wanted->program) && text_equals(own->config, wanted->config) &&
         text_equals(own->stanza, wanted->stanza) &&
-        text_equals(text_list_join(describing->arena, &own->prefix, " "),
-                    text_list_join(describing->arena, &wanted->prefix, " ")))
+        text_equals(texts_join(describing->arena, own->prefix, " "),
+                    texts_join(describing->arena, wanted->prefix, " ")))
         return NULL;
     return arena_printf(describing->arena,
                         "%s does not archive with the same program and settings as the primary",
@@ -54,19 +54,19 @@ static const char *client_problem(const struct describing *describing)
 {
     const struct described_node *client = &describing->nodes[describing->member_count];
     const struct found_host *primary = describing->primary;
-    const struct text_list *needed = &primary->archiver.needed;
+    const struct texts *needed = &primary->archiver.needed;
     const char *server = arena_printf(describing->arena, "%s/postgres", primary->server->bin);
-    struct text_list missing = {0};
+    struct texts missing = {0};
 
     if (found_path(client->host, server) == NULL)
-        text_list_add(describing->arena, &missing, server);
+        texts_include(describing->arena, &missing, server);
     for (size_t i = 0; i < needed->count; i++)
         if (found_path(client->host, needed->items[i]) == NULL)
-            text_list_add(describing->arena, &missing, needed->items[i]);
+            texts_include(describing->arena, &missing, needed->items[i]);
     if (missing.count == 0)
         return NULL;
     return arena_printf(describing->arena, "backups are restored on %s, which lacks %s%s",
-                        client->name, text_list_join(describing->arena, &missing, ", "),
+                        client->name, texts_join(describing->arena, missing, ", "),
                         primary->server->container_data != NULL
                             ? "; that host needs them outside any container"
                             : "");
@@ -90,7 +90,7 @@ static const char *restore_problem(const struct describing *describing)
 {
     const char *problem = NULL;
 
-    if (text_list_has(&describing->primary->archiver.obstacles, "repository-host"))
+    if (texts_has(describing->primary->archiver.obstacles, "repository-host"))
         return "pgBackRest before 2.55 takes backups only on its repository host, and Ordeal takes "
                "them on the primary";
     for (size_t i = 0; i < describing->member_count && problem == NULL; i++)
@@ -107,7 +107,7 @@ static void describe_absence(struct describing *describing)
     if (settings->archive_library != NULL)
         draft_guess(describing->draft, "archive",
                     "left out, because WAL is archived by an archive_library");
-    else if (text_list_has(&describing->primary->archiver.obstacles, "wal-e"))
+    else if (texts_has(describing->primary->archiver.obstacles, "wal-e"))
         draft_guess(describing->draft, "archive",
                     "left out, because archive_command runs WAL-E, which is not supported; Spilo "
                     "uses WAL-G if its environment has USE_WALG=true");

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "lib/base/units.h"
+#include "lib/data/list.h"
 #include "lib/os/host_lookup.h"
 #include "orchestrator/discovery/describe/describing.h"
 
@@ -48,8 +49,8 @@ static bool may_move(const struct describing *describing)
     const struct described_node *holder = describing->endpoint.proxy;
     const char *address = describe_endpoint_address(describing->cluster);
 
-    return holder == NULL || (text_list_has(&holder->host->addresses, address) &&
-                              !text_equals(address, holder->address));
+    return holder == NULL ||
+           (texts_has(holder->host->addresses, address) && !text_equals(address, holder->address));
 }
 
 /* vip-manager and callbacks follow the leader at once; keepalived and proxies poll for it. */
@@ -58,7 +59,7 @@ static void allow_for_routing(struct describing *describing)
     enum { FOLLOWING_MS = 3000, POLLING_MS = 10000 };
     const struct described_node *holder = describing->endpoint.proxy;
     bool follows = holder != NULL && holder->host == describing->primary &&
-                   !text_list_has(&holder->host->daemons, "keepalived");
+                   !texts_has(holder->host->daemons, "keepalived");
     int64_t time_ms = follows ? FOLLOWING_MS : POLLING_MS;
 
     describing->endpoint.is_allowance = true;
@@ -95,10 +96,10 @@ void describe_choose_endpoint(struct describing *describing)
 
 static void describe_hosts(struct describing *describing)
 {
-    struct text_list names = {0};
+    struct texts names = {0};
 
     for (size_t i = 0; i < describing->member_count; i++)
-        text_list_append(describing->arena, &names, describing->nodes[i].name);
+        LIST_ADD(describing->arena, names, describing->nodes[i].name);
     draft_guess(
         describing->draft, "endpoint",
         "no --endpoint was given, so clients try each member until one accepts writes; if "
@@ -132,7 +133,7 @@ static void guess_port(struct describing *describing)
     const char *port =
         arena_printf(describing->arena, "%" PRId64, describing->cluster->endpoint_port);
 
-    if (node != NULL && !text_list_has(&node->host->ports, port))
+    if (node != NULL && !texts_has(node->host->ports, port))
         draft_guess(describing->draft, "endpoint.port", "nothing listens on port %s of %s", port,
                     node->name);
 }

@@ -14,7 +14,7 @@ static void describe_observed(struct describing *describing)
     const char *daemon = NULL, *stopped = NULL;
 
     for (size_t i = 0; i < sizeof daemons / sizeof daemons[0]; i++)
-        if (text_list_has(&describing->primary->daemons, daemons[i]))
+        if (texts_has(describing->primary->daemons, daemons[i]))
             daemon = daemons[i];
     FOR_EACH_MANAGER (manager)
         if (text_equals(manager->data_file, describing->primary->server->manager_file))
@@ -89,8 +89,8 @@ static void describe_api(struct describing *describing, const struct found_manag
 
 struct dcs {
     bool is_etcd, is_consul;
-    struct text_list outside; /* addresses of hosts that are not nodes */
-    struct text_list unknown; /* entries that do not lead to a server */
+    struct texts outside; /* addresses of hosts that are not nodes */
+    struct texts unknown; /* entries that do not lead to a server */
 };
 
 /* The node at the address that a member has looked up, or NULL. */
@@ -101,8 +101,7 @@ static struct described_node *node_seen_by(struct describing *describing,
     if (lookup == NULL)
         return NULL;
     /* The bridges of containers have the same address on all hosts. */
-    return host_is_loopback(lookup->address) ||
-                   text_list_has(&member->host->addresses, lookup->address)
+    return host_is_loopback(lookup->address) || texts_has(member->host->addresses, lookup->address)
                ? member
                : describe_node_at(describing, lookup->address);
 }
@@ -116,27 +115,27 @@ static void add_server(struct describing *describing, struct described_node *mem
     if (node != NULL)
         node->is_dcs = true;
     else if (lookup != NULL)
-        text_list_add(describing->arena, &dcs->outside, lookup->address);
+        texts_include(describing->arena, &dcs->outside, lookup->address);
     else
-        text_list_add(describing->arena, &dcs->unknown, host);
+        texts_include(describing->arena, &dcs->unknown, host);
 }
 
 /* An entry may be a Consul agent, or an etcd proxy on a node that has no etcd server. */
 static void add_dcs_host(struct describing *describing, struct described_node *member,
                          const char *entry, struct dcs *dcs)
 {
-    const struct text_list *behind = &member->host->dcs_servers;
+    const struct texts *behind = &member->host->dcs_servers;
     const char *host = found_target_read(describing->arena, entry).host;
     const struct described_node *node =
         node_seen_by(describing, member, found_lookup(member->host, host));
-    bool forwards = dcs->is_consul ? node == member || behind->count > 0
-                                   : dcs->is_etcd && node != NULL &&
-                                         !text_list_has(&node->host->daemons, "etcd");
+    bool forwards = dcs->is_consul
+                        ? node == member || behind->count > 0
+                        : dcs->is_etcd && node != NULL && !texts_has(node->host->daemons, "etcd");
 
     if (!forwards)
         add_server(describing, member, host, dcs);
     else if (behind->count == 0)
-        text_list_add(describing->arena, &dcs->unknown, entry);
+        texts_include(describing->arena, &dcs->unknown, entry);
     for (size_t i = 0; forwards && i < behind->count; i++)
         add_server(describing, member, behind->items[i], dcs);
 }
@@ -151,7 +150,7 @@ static void add_unlisted_etcd(struct describing *describing)
     for (size_t i = 0; i < describing->count && on_nodes; i++) {
         struct described_node *node = &describing->nodes[i];
 
-        if (node->is_dcs || !text_list_has(&node->host->daemons, "etcd"))
+        if (node->is_dcs || !texts_has(node->host->daemons, "etcd"))
             continue;
         node->is_dcs = true;
         draft_guess(describing->draft, "ha.dcs",
@@ -167,7 +166,7 @@ static struct dcs find_dcs(struct describing *describing, const char *kind)
                       .is_consul = text_equals(kind, "consul")};
 
     for (size_t i = 0; i < describing->member_count; i++) {
-        const struct text_list *entries = &describing->nodes[i].host->manager->dcs_hosts;
+        const struct texts *entries = &describing->nodes[i].host->manager->dcs_hosts;
 
         for (size_t j = 0; j < entries->count; j++)
             add_dcs_host(describing, &describing->nodes[i], entries->items[j], &dcs);
@@ -188,7 +187,7 @@ static void describe_dcs(struct describing *describing, const struct found_manag
         add_unlisted_etcd(describing);
     if (dcs.unknown.count > 0)
         draft_guess(draft, "ha.dcs", "the DCS servers behind %s are unknown; list them under dcs",
-                    text_list_join(describing->arena, &dcs.unknown, ", "));
+                    texts_join(describing->arena, dcs.unknown, ", "));
     else if (manager->dcs_hosts.count == 0)
         draft_guess(draft, "ha.dcs", "%s's configuration names no DCS host; list them under dcs",
                     manager->kind->title);

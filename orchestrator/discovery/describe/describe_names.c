@@ -12,7 +12,7 @@
 struct described_node *describe_node_at(struct describing *describing, const char *address)
 {
     for (size_t i = 0; i < describing->count; i++)
-        if (text_list_has(&describing->nodes[i].host->addresses, address))
+        if (texts_has(describing->nodes[i].host->addresses, address))
             return &describing->nodes[i];
     return NULL;
 }
@@ -42,22 +42,21 @@ const char *describe_endpoint_address(const struct found_cluster *cluster)
 static bool is_virtual(const struct found_cluster *cluster, const struct found_host *host,
                        const char *address)
 {
-    if (!text_list_has(&host->added, address) ||
+    if (!texts_has(host->added, address) ||
         (host->manager != NULL && text_equals(address, host->reported_address)))
         return false;
     return text_equals(address, describe_endpoint_address(cluster)) ||
-           text_list_has(&host->daemons, "keepalived") ||
-           text_list_has(&host->daemons, "vip-manager");
+           texts_has(host->daemons, "keepalived") || texts_has(host->daemons, "vip-manager");
 }
 
-static struct text_list own_addresses(const struct describing *describing,
-                                      const struct found_host *host)
+static struct texts own_addresses(const struct describing *describing,
+                                  const struct found_host *host)
 {
-    struct text_list own = {0};
+    struct texts own = {0};
 
     for (size_t i = 0; i < host->addresses.count; i++)
         if (!is_virtual(describing->cluster, host, host->addresses.items[i]))
-            text_list_add(describing->arena, &own, host->addresses.items[i]);
+            texts_include(describing->arena, &own, host->addresses.items[i]);
     return own.count > 0 ? own : host->addresses;
 }
 
@@ -68,7 +67,7 @@ static const char *route_source(const struct found_cluster *cluster, const struc
         const struct found_lookup *lookup = found_lookup(host, found_contact(cluster->hosts[i]));
 
         if (cluster->hosts[i] != host && lookup != NULL &&
-            text_list_has(&host->addresses, lookup->source) &&
+            texts_has(host->addresses, lookup->source) &&
             !is_virtual(cluster, host, lookup->source))
             return lookup->source;
     }
@@ -84,7 +83,7 @@ static size_t common_prefix(const char *one, const char *other)
     return length;
 }
 
-static const char *nearest_address(const struct text_list *addresses, const char *target)
+static const char *nearest_address(const struct texts *addresses, const char *target)
 {
     const char *best = addresses->items[0];
 
@@ -96,13 +95,12 @@ static const char *nearest_address(const struct text_list *addresses, const char
 
 static bool listens_on(struct arena *arena, const struct found_host *host, const char *address)
 {
-    struct text_list entries = text_list_words(arena, host->settings.listen_addresses, ", ");
+    struct texts entries = texts_words(arena, host->settings.listen_addresses, ", ");
 
     for (size_t i = 0; i < entries.count; i++)
         if (!host_is_numeric(entries.items[i]) && strcmp(entries.items[i], "localhost") != 0)
             return true; /* "*", or a name that probably is this address */
-    return text_list_has(&entries, address) || text_list_has(&entries, "0.0.0.0") ||
-           text_list_has(&entries, "::");
+    return texts_has(entries, address) || texts_has(entries, "0.0.0.0") || texts_has(entries, "::");
 }
 
 /* Standbys may reach a primary through a virtual IP, which would move with a failover. */
@@ -118,9 +116,9 @@ static void choose_address(struct describing *describing, struct described_node 
     const char *source = route_source(describing->cluster, host),
                *reported = host->reported_address;
     struct arena *arena = describing->arena;
-    const struct text_list own = own_addresses(describing, host);
+    const struct texts own = own_addresses(describing, host);
 
-    if (text_list_has(&own, reported) && !may_be_virtual(arena, host, source)) {
+    if (texts_has(own, reported) && !may_be_virtual(arena, host, source)) {
         node->address = reported;
         return;
     }
@@ -134,7 +132,7 @@ static void choose_address(struct describing *describing, struct described_node 
     else if (source == NULL && own.count > 1)
         node->address_guess =
             arena_printf(arena, "the host has the addresses %s; write the one that the members use",
-                         text_list_join(arena, &own, ", "));
+                         texts_join(arena, own, ", "));
 }
 
 static void check_login(struct describing *describing, struct described_node *node)
@@ -183,9 +181,9 @@ static const char *full_hostname(struct arena *arena, const struct described_nod
 
 static const char *address_name(struct arena *arena, const struct described_node *node)
 {
-    struct text_list parts = text_list_split(arena, node->address, ".:");
+    struct texts parts = texts_split(arena, node->address, ".:");
 
-    return arena_printf(arena, "host-%s", text_list_join(arena, &parts, "-"));
+    return arena_printf(arena, "host-%s", texts_join(arena, parts, "-"));
 }
 
 /* The files of the CA and of the orchestrator lie beside those of the nodes. */
@@ -200,14 +198,14 @@ typedef const char *naming(struct arena *arena, const struct described_node *nod
 
 static bool name_all(struct describing *describing, naming *name_of)
 {
-    struct text_list seen = {0};
+    struct texts seen = {0};
 
     for (size_t i = 0; i < describing->count; i++) {
         const char *name = name_of(describing->arena, &describing->nodes[i]);
 
         describing->nodes[i].name = name;
         if (is_usable(name))
-            text_list_add(describing->arena, &seen, slot_name_of(describing->arena, name));
+            texts_include(describing->arena, &seen, slot_name_of(describing->arena, name));
     }
     return seen.count == describing->count;
 }
@@ -255,7 +253,7 @@ static bool is_taken(const struct describing *describing, const struct described
 static const char *unclaimed_name(const struct describing *describing,
                                   const struct described_node *node)
 {
-    struct text_list unclaimed = {0};
+    struct texts unclaimed = {0};
     struct quorum_set set;
 
     if (quorum_parse(describing->arena, node->host->settings.synchronous_standby_names, &set,
@@ -264,7 +262,7 @@ static const char *unclaimed_name(const struct describing *describing,
         return NULL;
     for (size_t i = 0; i < set.count; i++)
         if (!is_taken(describing, node, set.names[i]))
-            text_list_add(describing->arena, &unclaimed, set.names[i]);
+            texts_include(describing->arena, &unclaimed, set.names[i]);
     return unclaimed.count == 1 ? unclaimed.items[0] : NULL;
 }
 

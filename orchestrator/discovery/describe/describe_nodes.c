@@ -2,6 +2,7 @@
 /* The section `nodes`. */
 #include <string.h>
 
+#include "lib/data/list.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/discovery/describe/describing.h"
 
@@ -15,7 +16,7 @@ static const char *key_of(struct arena *arena, const struct described_node *node
 /* Why no fault may act on the volume, or NULL. Filling a network share would affect other hosts. */
 static const char *volume_problem(struct arena *arena, const struct found_volume *volume)
 {
-    struct text_list local = text_list_words(arena, "xfs ext4 ext3 ext2 btrfs zfs f2fs tmpfs", " ");
+    struct texts local = texts_words(arena, "xfs ext4 ext3 ext2 btrfs zfs f2fs tmpfs", " ");
 
     if (volume->mount_point == NULL)
         return "an unknown file system";
@@ -23,7 +24,7 @@ static const char *volume_problem(struct arena *arena, const struct found_volume
         return "the root file system";
     if (volume->shared_with != NULL)
         return arena_printf(arena, "the same file system as %s", volume->shared_with);
-    return text_list_has(&local, volume->type) ? NULL : arena_printf(arena, "%s", volume->type);
+    return texts_has(local, volume->type) ? NULL : arena_printf(arena, "%s", volume->type);
 }
 
 /* Returns the volume's entry under `volumes`, or NULL. */
@@ -49,14 +50,14 @@ static const char *describe_volume(struct describing *describing, const char *na
 static void describe_volumes(struct describing *describing, const struct found_host *host)
 {
     struct arena *arena = describing->arena;
-    struct text_list entries = {0};
+    struct texts entries = {0};
 
-    text_list_add(arena, &entries,
+    texts_include(arena, &entries,
                   describe_volume(describing, "data", "The data directory", &host->data));
     if (!text_equals(host->wal.file_system, host->data.file_system))
-        text_list_add(arena, &entries, describe_volume(describing, "wal", "pg_wal", &host->wal));
+        texts_include(arena, &entries, describe_volume(describing, "wal", "pg_wal", &host->wal));
     if (entries.count > 0)
-        draft_line(describing->draft, "volumes: { %s }", text_list_join(arena, &entries, ", "));
+        draft_line(describing->draft, "volumes: { %s }", texts_join(arena, entries, ", "));
 }
 
 /* ---- one node ---- */
@@ -100,13 +101,13 @@ static void describe_member(struct describing *describing, const struct describe
 static void describe_roles(struct describing *describing, const struct described_node *node)
 {
     const struct found_host *host = node->host;
-    struct text_list roles = {0};
+    struct texts roles = {0};
 
-    text_list_append(describing->arena, &roles, host->server != NULL ? "database" : "client");
+    LIST_ADD(describing->arena, roles, host->server != NULL ? "database" : "client");
     if (node->is_dcs)
-        text_list_append(describing->arena, &roles, "dcs");
-    if (text_list_has(&host->daemons, "haproxy") || text_list_has(&host->daemons, "pgbouncer"))
-        text_list_append(describing->arena, &roles, "proxy");
+        LIST_ADD(describing->arena, roles, "dcs");
+    if (texts_has(host->daemons, "haproxy") || texts_has(host->daemons, "pgbouncer"))
+        LIST_ADD(describing->arena, roles, "proxy");
     if (host->cascades)
         draft_guess(describing->draft, key_of(describing->arena, node, "roles"),
                     "this server streams from a standby; runs are refused unless that one is in "
@@ -149,28 +150,28 @@ static void describe_node(struct describing *describing, const struct described_
 /* ---- members that may be missing ---- */
 
 /* A manager may keep slots for the leader itself and for members that stream from a standby. */
-static struct text_list unused_slots(const struct describing *describing)
+static struct texts unused_slots(const struct describing *describing)
 {
-    const struct text_list *idle = &describing->primary->settings.idle_slots;
+    const struct texts *idle = &describing->primary->settings.idle_slots;
     const struct found_manager *manager = describing->primary->manager;
     struct arena *arena = describing->arena;
-    struct text_list of_members = {0}, unused = {0};
+    struct texts of_members = {0}, unused = {0};
 
     for (size_t i = 0; i < describing->member_count; i++)
-        text_list_add(arena, &of_members,
+        texts_include(arena, &of_members,
                       slot_name_of(arena, describing->nodes[i].application_name));
     for (size_t i = 0; i < idle->count; i++)
-        if (!text_list_has(&of_members, idle->items[i]) &&
+        if (!texts_has(of_members, idle->items[i]) &&
             (manager == NULL ||
              !manager->kind->keeps_slot(describing->cluster->manager_config, idle->items[i])))
-            text_list_add(arena, &unused, idle->items[i]);
+            texts_include(arena, &unused, idle->items[i]);
     return unused;
 }
 
 static void guess_missing(struct describing *describing)
 {
-    const struct text_list *left_out = &describing->cluster->left_out;
-    const struct text_list slots = unused_slots(describing);
+    const struct texts *left_out = &describing->cluster->left_out;
+    const struct texts slots = unused_slots(describing);
 
     for (size_t i = 0; i < left_out->count; i++)
         draft_guess(describing->draft, "nodes", "%s", left_out->items[i]);
@@ -178,7 +179,7 @@ static void guess_missing(struct describing *describing)
         draft_guess(describing->draft, "nodes",
                     "the primary has unused replication slots (%s); if a member is down, bring it "
                     "back as a standby and run `ordeal init --update`",
-                    text_list_join(describing->arena, &slots, ", "));
+                    texts_join(describing->arena, slots, ", "));
     if (describing->member_count == 1)
         draft_guess(describing->draft, "nodes",
                     "no standby was found, and most scenarios need one");

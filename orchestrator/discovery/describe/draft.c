@@ -8,6 +8,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/base/utf8.h"
+#include "lib/data/list.h"
 #include "lib/data/wrap.h"
 
 enum { WIDTH = 100, TEXT_MAX = 8192, INDENT = 2 };
@@ -70,13 +71,13 @@ void draft_text(struct draft *draft, const char *key, const char *value)
         draft_line(draft, "%s: %s", key, draft_quote(draft->arena, value));
 }
 
-void draft_list(struct draft *draft, const char *key, const struct text_list *values)
+void draft_list(struct draft *draft, const char *key, const struct texts *values)
 {
-    struct text_list quoted = {0};
+    struct texts quoted = {0};
 
     for (size_t i = 0; i < values->count; i++)
-        text_list_append(draft->arena, &quoted, draft_quote(draft->arena, values->items[i]));
-    draft_line(draft, "%s: [%s]", key, text_list_join(draft->arena, &quoted, ", "));
+        LIST_ADD(draft->arena, quoted, draft_quote(draft->arena, values->items[i]));
+    draft_line(draft, "%s: [%s]", key, texts_join(draft->arena, quoted, ", "));
 }
 
 void draft_section(struct draft *draft, const char *key)
@@ -98,7 +99,7 @@ static void put_comment(struct draft *draft, const char *words)
 
     wrap_text(&wrapped, draft_printable(draft->arena, words), 0,
               WIDTH - (size_t) draft->indent - strlen("# "));
-    struct text_list lines = text_list_words(draft->arena, buffer_text(&wrapped), "\n");
+    struct texts lines = texts_words(draft->arena, buffer_text(&wrapped), "\n");
     for (size_t i = 0; i < lines.count; i++)
         buffer_printf(&draft->text, "%*s# %s\n", draft->indent, "", lines.items[i]);
 }
@@ -124,6 +125,6 @@ void draft_guess(struct draft *draft, const char *key, const char *format, ...)
     utf8_format(reason, sizeof reason, format, arguments);
     va_end(arguments);
     put_comment(draft, arena_printf(arena, "guess: %s", reason));
-    text_list_add(arena, &draft->guesses,
+    texts_include(arena, &draft->guesses,
                   draft_printable(arena, arena_printf(arena, "%s: %s", key, reason)));
 }

@@ -4,14 +4,14 @@
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_DRAFT_H
 
 #include "lib/base/buffer.h"
-#include "orchestrator/base/text_list.h"
+#include "lib/data/texts.h"
 
 struct draft {
     struct arena *arena;
     struct buffer text;
     int indent;
-    bool commented_out;       /* keys are written as comments */
-    struct text_list guesses; /* "KEY: REASON" */
+    bool commented_out;   /* keys are written as comments */
+    struct texts guesses; /* "KEY: REASON" */
 };
 
 /* A value as YAML, in quotes if it needs them. */
@@ -23,7 +23,7 @@ const char *draft_printable(struct arena *arena, const char *text);
 void draft_line(struct draft *draft, const char *format, ...) PRINTF_LIKE(2, 3);
 /* "key: value"; nothing for NULL. */
 void draft_text(struct draft *draft, const char *key, const char *value);
-void draft_list(struct draft *draft, const char *key, const struct text_list *values);
+void draft_list(struct draft *draft, const char *key, const struct texts *values);
 /* Starts a top-level mapping or sequence. */
 void draft_section(struct draft *draft, const char *key);
 /* Ends a section with an empty line, so that comments and keys are at the top level again. */

@@ -18,6 +18,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/data/yaml.h"
 #include "orchestrator/discovery/describe/draft.h"
 
@@ -29,18 +30,19 @@ struct document {
     const struct yaml_node *root;
     const struct topology *topology;
     const char *text, *mark; /* the byte order mark, or "", is not part of the text */
-    struct text_list lines;  /* with their carriage returns */
+    struct texts lines;      /* with their carriage returns */
 };
 
 struct update {
     struct arena *arena;
     struct document own, found;
+    const char **edited; /* the items of own.lines */
     const char *line_end;
     const struct yaml_node *nodes_key;
     size_t last_line; /* of the file's nodes, from 0 */
     int item_indent;  /* of their dashes */
-    struct text_list new_members;
-    struct text_list subjects; /* the keys whose guesses are shown */
+    struct texts new_members;
+    struct texts subjects; /* the keys whose guesses are shown */
     struct update_result result;
 };
 
@@ -66,7 +68,7 @@ static bool load(struct arena *arena, const char *path, struct document *documen
     document->root = root;
     document->mark = strstr(bytes, BYTE_ORDER_MARK) == bytes ? BYTE_ORDER_MARK : "";
     document->text = arena_strdup(arena, bytes + strlen(document->mark));
-    document->lines = text_list_split(arena, document->text, "\n");
+    document->lines = texts_split(arena, document->text, "\n");
     return true;
 }
 
@@ -79,7 +81,7 @@ static const struct yaml_node *node_entry(const struct document *document, size_
 
 static const char *shown(struct arena *arena, const struct yaml_node *value)
 {
-    struct text_list parts = {0};
+    struct texts parts = {0};
 
     if (value == NULL || value->kind == YAML_SCALAR)
         return value != NULL ? value->text : "none";
@@ -88,15 +90,15 @@ static const char *shown(struct arena *arena, const struct yaml_node *value)
 
         if (value->kind == YAML_MAPPING)
             item = arena_printf(arena, "%s=%s", value->keys[i]->text, item);
-        text_list_append(arena, &parts, item);
+        LIST_ADD(arena, parts, item);
     }
-    return text_list_join(arena, &parts, ", ");
+    return texts_join(arena, parts, ", ");
 }
 
 static void differs(struct update *update, const char *subject, const char *own, const char *found)
 {
     if (strcmp(own, found) != 0)
-        text_list_add(
+        texts_include(
             update->arena, &update->result.differences,
             arena_printf(update->arena, "%s: the file has %s; found %s", subject, own, found));
 }
@@ -105,7 +107,7 @@ static void compare(struct update *update, const char *name, const char *keys,
                     const struct yaml_node *own, const struct yaml_node *found)
 {
     struct arena *arena = update->arena;
-    const struct text_list words = text_list_words(arena, keys, " ");
+    const struct texts words = texts_words(arena, keys, " ");
 
     for (size_t i = 0; i < words.count; i++)
         differs(update, arena_printf(arena, "%s.%s", name, words.items[i]),
@@ -125,7 +127,7 @@ static void compare_sections(struct update *update)
     };
 
     for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
-        if (!text_list_has(&update->result.added, sections[i][0]))
+        if (!texts_has(update->result.added, sections[i][0]))
             compare(update, sections[i][0], sections[i][1],
                     yaml_get(update->own.root, sections[i][0]),
                     yaml_get(update->found.root, sections[i][0]));
@@ -136,7 +138,7 @@ static void compare_sections(struct update *update)
 static void find_place(struct update *update)
 {
     const struct yaml_node *root = update->own.root;
-    const struct text_list *lines = &update->own.lines;
+    const struct texts *lines = &update->own.lines;
     size_t key = 0;
 
     while (strcmp(root->keys[key]->text, "nodes") != 0)
@@ -166,7 +168,7 @@ static void insert_after(struct update *update, size_t index, int indent, const 
 {
     if (index >= update->own.lines.count)
         return; /* write_file() refuses such a file */
-    const char **line = &update->own.lines.items[index];
+    const char **line = &update->edited[index];
     int length = (int) strlen(*line);
 
     length -= length > 0 && (*line)[length - 1] == '\r';
@@ -187,20 +189,20 @@ static void add_node(struct update *update, size_t index)
     for (size_t i = first; i < end; i++)
         insert_after(update, update->last_line, update->item_indent,
                      found->lines.items[i] + margin);
-    text_list_add(update->arena, &update->result.added,
+    texts_include(update->arena, &update->result.added,
                   arena_printf(update->arena, "node %s at %s", node->name, node->address));
-    text_list_add(update->arena, &update->subjects, node->name);
+    texts_include(update->arena, &update->subjects, node->name);
     if ((node->roles & ROLE_DATABASE) != 0)
-        text_list_add(update->arena, &update->new_members, node->name);
+        texts_include(update->arena, &update->new_members, node->name);
     if (update->own.topology->nodes[0].zone[0] != '\0')
-        text_list_add(update->arena, &update->result.differences,
+        texts_include(update->arena, &update->result.differences,
                       arena_printf(update->arena, "%s.zone: not detected; add it", node->name));
 }
 
 /* A section that is commented out is added too, but only once. */
 static void add_archive(struct update *update)
 {
-    const struct text_list *lines = &update->found.lines;
+    const struct texts *lines = &update->found.lines;
     bool is_complete = yaml_get(update->found.root, "archive") != NULL;
     size_t at = 0;
 
@@ -215,7 +217,7 @@ static void add_archive(struct update *update)
     insert_after(update, update->last_line, 0, "");
     for (; lines->items[at][0] != '\0'; at++)
         insert_after(update, update->last_line, update->nodes_key->column - 1, lines->items[at]);
-    text_list_add(update->arena, &update->result.added,
+    texts_include(update->arena, &update->result.added,
                   is_complete ? "archive" : "archive, commented out");
 }
 
@@ -225,24 +227,24 @@ static bool append_hosts(struct update *update, const struct yaml_node *hosts)
     struct arena *arena = update->arena;
     const struct yaml_node *last = hosts->items[hosts->count - 1];
     size_t index = (size_t) last->line - 1, start = (size_t) last->column - 1;
-    const char *line = text_list_at(&update->own.lines, index);
+    const char *line = texts_at(update->own.lines, index);
 
     if (hosts->anchored || last->line < hosts->line || start >= strlen(line) ||
         strncmp(line + start + last->quoted, last->text, strlen(last->text)) != 0)
         return false;
     bool in_block = strspn(line, " -") == start && memchr(line, '-', start) != NULL;
     int end = (int) (start + strcspn(line + start, ",] \t\r"));
-    struct text_list names = {0};
+    struct texts names = {0};
 
     for (size_t i = 0; i < update->new_members.count; i++) {
-        text_list_append(arena, &names, draft_quote(arena, update->new_members.items[i]));
+        LIST_ADD(arena, names, draft_quote(arena, update->new_members.items[i]));
         if (in_block)
             insert_after(update, index, 0,
                          arena_printf(arena, "%.*s%s", (int) start, line, names.items[i]));
     }
     if (!in_block)
-        update->own.lines.items[index] = arena_printf(
-            arena, "%.*s, %s%s", end, line, text_list_join(arena, &names, ", "), line + end);
+        update->edited[index] = arena_printf(arena, "%.*s, %s%s", end, line,
+                                             texts_join(arena, names, ", "), line + end);
     return true;
 }
 
@@ -251,7 +253,7 @@ static void add_hosts(struct update *update)
 {
     const struct yaml_node *hosts = yaml_get(yaml_get(update->own.root, "endpoint"), "hosts");
     const struct topology *own = update->own.topology;
-    const char *names = text_list_join(update->arena, &update->new_members, ", ");
+    const char *names = texts_join(update->arena, update->new_members, ", ");
     size_t members = 0;
 
     if (hosts == NULL || update->new_members.count == 0)
@@ -259,10 +261,10 @@ static void add_hosts(struct update *update)
     for (size_t i = 0; i < own->node_count; i++)
         members += (own->nodes[i].roles & ROLE_DATABASE) != 0;
     if (hosts->count == members && append_hosts(update, hosts))
-        text_list_add(update->arena, &update->result.added,
+        texts_include(update->arena, &update->result.added,
                       arena_printf(update->arena, "%s in endpoint.hosts", names));
     else
-        text_list_add(update->arena, &update->result.differences,
+        texts_include(update->arena, &update->result.differences,
                       arena_printf(update->arena, "endpoint.hosts: does not list %s", names));
 }
 
@@ -311,7 +313,7 @@ static void update_nodes(struct update *update)
     for (size_t i = 0; i < own->node_count; i++)
         if ((own->nodes[i].roles & ROLE_DATABASE) != 0 &&
             same_node(found, &own->nodes[i]) == found->node_count)
-            text_list_add(update->arena, &update->result.differences,
+            texts_include(update->arena, &update->result.differences,
                           arena_printf(update->arena,
                                        "%s: not found; remove it if it has left the cluster",
                                        own->nodes[i].name));
@@ -342,7 +344,7 @@ static enum status write_file(struct update *update, const char *file, struct er
     struct error cause = {0};
 
     /* In UTF-16, or with other line breaks, the parser's lines are not ours. */
-    if (strstr(text_list_at(&own->lines, (size_t) update->nodes_key->line - 1), "nodes") == NULL)
+    if (strstr(texts_at(own->lines, (size_t) update->nodes_key->line - 1), "nodes") == NULL)
         return error_set(err, STATUS_INVALID, "it is not UTF-8 with LF or CRLF line ends");
     buffer_puts(&text, own->mark);
     for (size_t i = 0; i < own->lines.count; i++)
@@ -359,17 +361,17 @@ static enum status write_file(struct update *update, const char *file, struct er
     return status;
 }
 
-static void select_guesses(struct update *update, const struct text_list *guesses)
+static void select_guesses(struct update *update, const struct texts *guesses)
 {
-    text_list_add(update->arena, &update->subjects, "archive");
-    text_list_add(update->arena, &update->subjects, "nodes");
+    texts_include(update->arena, &update->subjects, "archive");
+    texts_include(update->arena, &update->subjects, "nodes");
     for (size_t i = 0; i < guesses->count; i++)
         for (size_t j = 0; j < update->subjects.count; j++) {
             const char *guess = guesses->items[i], *subject = update->subjects.items[j];
 
             if (strncmp(guess, subject, strlen(subject)) == 0 &&
                 strchr(".:", guess[strlen(subject)]) != NULL)
-                text_list_add(update->arena, &update->result.guesses, guess);
+                texts_include(update->arena, &update->result.guesses, guess);
         }
 }
 
@@ -383,6 +385,8 @@ enum status update_topology(struct arena *arena, const char *file, const char *f
         return err->code;
     if (update.own.topology->url != NULL)
         return error_set(err, STATUS_INVALID, "%s has no nodes", file);
+    update.own.lines.items = update.edited =
+        arena_copy(arena, update.own.lines.items, update.own.lines.count, sizeof(char *));
     find_place(&update);
     update_nodes(&update);
     add_hosts(&update);
@@ -394,6 +398,6 @@ enum status update_topology(struct arena *arena, const char *file, const char *f
         return STATUS_OK;
     error_context(err, "could not update %s", file);
     error_hint(err, "The file is unchanged. Copy these from %s: %s.", found_file,
-               text_list_join(arena, &update.result.added, "; "));
+               texts_join(arena, update.result.added, "; "));
     return err->code;
 }

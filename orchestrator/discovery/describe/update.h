@@ -6,9 +6,9 @@
 #include "orchestrator/discovery/describe/describe.h"
 
 struct update_result {
-    struct text_list added;       /* empty: the file was not written */
-    struct text_list differences; /* between the file and the cluster, which the user must decide */
-    struct text_list guesses;     /* those about the archive, missing members and the new nodes */
+    struct texts added;       /* empty: the file was not written */
+    struct texts differences; /* between the file and the cluster, which the user must decide */
+    struct texts guesses;     /* those about the archive, missing members and the new nodes */
 };
 
 /* `found_file` holds `description`. After an error, `file` is unchanged. */

@@ -5,7 +5,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
-#include "orchestrator/analysis/room.h"
+#include "lib/data/room.h"
 #include "orchestrator/base/words.h"
 #include "orchestrator/engine/conditions.h"
 #include "orchestrator/engine/parts/parts.h"

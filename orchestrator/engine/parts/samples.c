@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
+#include "lib/data/list.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/engine/parts/parts.h"
 
@@ -14,8 +14,7 @@ enum { START_MS = 5000, STOP_MS = 8000, STOP_POLL_MS = 50, LOGINS_MS = 500 };
 
 struct samples_run {
     bool wanted; /* on every node, also on one that comes back */
-    int64_t *step_times_ns;
-    size_t step_time_count;
+    LIST_OF(int64_t) step_times_ns;
 };
 
 static struct samples_run *state_of(const struct engine *engine)
@@ -91,15 +90,15 @@ static void send_step_times(struct engine *engine, const char *node)
 {
     const struct samples_run *self = state_of(engine);
 
-    if (self->step_time_count == 0 || !cluster_connected(engine->cluster, node))
+    if (self->step_times_ns.count == 0 || !cluster_connected(engine->cluster, node))
         return;
     OWNED_ARENA struct arena *arena = arena_new();
-    struct step_time *times = arena_array(arena, self->step_time_count, sizeof *times);
-    for (size_t i = 0; i < self->step_time_count; i++)
-        times[i].ago_ms = (clock_boot_ns() - self->step_times_ns[i]) / NS_PER_MS;
+    struct step_time *times = arena_array(arena, self->step_times_ns.count, sizeof *times);
+    for (size_t i = 0; i < self->step_times_ns.count; i++)
+        times[i].ago_ms = (clock_boot_ns() - self->step_times_ns.items[i]) / NS_PER_MS;
     cluster_post(
         engine->cluster, node,
-        REQUEST_OF(sample_keep, .run = engine->run, .times = {self->step_time_count, times}),
+        REQUEST_OF(sample_keep, .run = engine->run, .times = {self->step_times_ns.count, times}),
         START_MS, NULL, NULL);
 }
 
@@ -109,7 +108,7 @@ void samples_keep_now(struct engine *engine)
 
     if (!self->wanted)
         return;
-    ARRAY_APPEND(engine->arena, self->step_times_ns, self->step_time_count, clock_boot_ns());
+    LIST_ADD(engine->arena, self->step_times_ns, clock_boot_ns());
     for (size_t i = 0; i < engine->topology->node_count; i++)
         send_step_times(engine, engine->topology->nodes[i].name);
 }

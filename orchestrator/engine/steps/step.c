@@ -8,6 +8,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "orchestrator/engine/parts/parts.h"
 #include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/steps/data_gate.h"
@@ -141,22 +142,18 @@ static struct run_blast_radius predict_blast_radius(struct arena *arena, const s
                                                     const struct ha_state *state)
 {
     const struct engine *engine = run->engine;
-    struct active_fault *faults = arena_array(arena, nodes->count, sizeof *faults);
-    size_t count = 0;
+    LIST_OF(struct active_fault) faults = {0};
 
-    for (; count < nodes->count; count++)
-        faults[count] = (struct active_fault){
-            nodes->nodes[count],
-            outlook_impact_on(run->step, engine->topology, nodes->nodes[count]), params};
-    EACH_INJECTION (other, engine) {
-        if (other->over)
-            continue;
-        faults = arena_grow(arena, faults, count, count + 1, sizeof *faults);
-        faults[count++] = (struct active_fault){
-            other->node, outlook_impact_on(other->run->step, engine->topology, other->node),
-            other->params};
-    }
-    struct blast_radius radius = blast_radius_of(arena, &engine->ha, state, faults, count);
+    for (size_t i = 0; i < nodes->count; i++)
+        LIST_ADD(arena, faults, nodes->nodes[i],
+                 outlook_impact_on(run->step, engine->topology, nodes->nodes[i]), params);
+    EACH_INJECTION (other, engine)
+        if (!other->over)
+            LIST_ADD(arena, faults, other->node,
+                     outlook_impact_on(other->run->step, engine->topology, other->node),
+                     other->params);
+    struct blast_radius radius =
+        blast_radius_of(arena, &engine->ha, state, faults.items, faults.count);
     for (size_t i = 0; i < nodes->count; i++) {
         const struct forecast *forecast = outlook_on(run->step, engine->topology, nodes->nodes[i]);
 

@@ -106,14 +106,15 @@ static void put_commits(const struct text *text, const struct lost_commit *commi
 
 static void put_spans(const struct text *text, const struct loss *loss)
 {
-    for (size_t i = 0; i < loss->span_count && i < HTML_MOST_ITEMS; i++) {
-        const struct commit_span *span = &loss->spans[i].commits;
+    for (size_t i = 0; i < loss->spans.count && i < HTML_MOST_ITEMS; i++) {
+        const struct commit_span *span = &loss->spans.items[i].commits;
 
         page_printf(text->out,
                     "<p>%s %" PRId64 ": %" PRId64
                     " acknowledged from %.3f s to %.3f s, and missing on the final primary.</p>\n",
-                    timeline_word(text), (int64_t) loss->spans[i].timeline, (int64_t) span->count,
-                    html_seconds(text, span->first_ns), html_seconds(text, span->last_ns));
+                    timeline_word(text), (int64_t) loss->spans.items[i].timeline,
+                    (int64_t) span->count, html_seconds(text, span->first_ns),
+                    html_seconds(text, span->last_ns));
     }
 }
 

@@ -134,8 +134,8 @@ static void add_losses(const struct text *text, json_t *list)
 {
     const struct loss *loss = text->result->figures.commits.loss;
 
-    for (size_t i = 0; loss != NULL && i < loss->span_count && i < MOST_TERMS; i++) {
-        const struct commit_span *span = &loss->spans[i].commits;
+    for (size_t i = 0; loss != NULL && i < loss->spans.count && i < MOST_TERMS; i++) {
+        const struct commit_span *span = &loss->spans.items[i].commits;
 
         add_span(text, list,
                  (struct span){"lost", "fail",

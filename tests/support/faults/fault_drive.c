@@ -9,8 +9,8 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/array.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 
 enum { SETTLED_MS = 10000 };
 
@@ -181,25 +181,24 @@ void drive_expect_witness(const struct fault *fault, const struct fault_context 
 }
 
 static void list_members(struct arena *arena, const json_t *json, const char *prefix,
-                         const char ***paths, size_t *count)
+                         struct texts *paths)
 {
     for (size_t i = 0; i < json_array_size(json); i++)
         list_members(arena, json_array_get(json, i), arena_printf(arena, "%s%zu/", prefix, i),
-                     paths, count);
+                     paths);
     EACH_KEY (key, (struct values){json}) {
-        ARRAY_APPEND(arena, *paths, *count, arena_printf(arena, "%s%s", prefix, key));
+        LIST_ADD(arena, *paths, arena_printf(arena, "%s%s", prefix, key));
         list_members(arena, json_object_get(json, key), arena_printf(arena, "%s%s/", prefix, key),
-                     paths, count);
+                     paths);
     }
 }
 
 struct texts drive_members(struct arena *arena, const json_t *record)
 {
-    const char **paths = NULL;
-    size_t count = 0;
+    struct texts paths = {0};
 
-    list_members(arena, record, "", &paths, &count);
-    return (struct texts){count, paths};
+    list_members(arena, record, "", &paths);
+    return paths;
 }
 
 json_t *drive_damage(json_t *record, const char *path, bool removed)

@@ -10,6 +10,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/data/list.h"
 #include "lib/rpc/ca_bundle.h"
 #include "lib/rpc/curl.h"
 #include "topologies/archive/s3/s3_sign.h"
@@ -159,8 +160,8 @@ static enum status ask(const struct s3_place *place, const struct request *reque
 struct listing {
     struct arena *arena;
     const struct s3_place *place;
-    struct s3_object *objects;
-    size_t count, room;
+    struct s3_object *items;
+    size_t count;
 };
 
 static void add(struct listing *listing, const struct xml_element *contents)
@@ -172,16 +173,9 @@ static void add(struct listing *listing, const struct xml_element *contents)
 
     if (key == NULL || strncmp(key, listing->place->prefix, prefix) != 0)
         return;
-    if (listing->count == listing->room) {
-        size_t room = listing->room == 0 ? 256 : 2 * listing->room;
-        listing->objects = arena_grow(listing->arena, listing->objects, listing->room, room,
-                                      sizeof *listing->objects);
-        listing->room = room;
-    }
-    listing->objects[listing->count++] = (struct s3_object){
-        .name = arena_strdup(listing->arena, key + prefix),
-        .bytes = size != NULL ? strtoll(size, NULL, 10) : 0,
-        .modified = arena_strdup(listing->arena, modified != NULL ? modified : "?")};
+    LIST_ADD(listing->arena, *listing, .name = arena_strdup(listing->arena, key + prefix),
+             .bytes = size != NULL ? strtoll(size, NULL, 10) : 0,
+             .modified = arena_strdup(listing->arena, modified != NULL ? modified : "?"));
 }
 
 /* One answer has a part of the keys, and a word by which the next part is asked for. */
@@ -234,9 +228,9 @@ enum status s3_list(struct arena *arena, const struct s3_place *place, const cha
         if (status != STATUS_OK)
             return status;
     } while (next != NULL && listing.count == 0);
-    if (listing.count > 0 && strcmp(listing.objects[listing.count - 1].name, after) <= 0)
+    if (listing.count > 0 && strcmp(listing.items[listing.count - 1].name, after) <= 0)
         return error_set(err, STATUS_PROTOCOL, "%s ignores start-after in a listing", place->url);
-    *ret_page = (struct s3_page){listing.objects, listing.count, next != NULL};
+    *ret_page = (struct s3_page){listing.items, listing.count, next != NULL};
     return STATUS_OK;
 }
 

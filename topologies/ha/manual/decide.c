@@ -48,7 +48,7 @@ static const struct ha_member *foreign_primary(const struct memory *memory,
 
 size_t decide_able(const struct memory *memory, const struct ha_state *state)
 {
-    const char *setting = memory->set_count == 0 ? "" : memory->sets[memory->set_count - 1];
+    const char *setting = memory->sets.count == 0 ? "" : memory->sets.items[memory->sets.count - 1];
     struct quorum_set set;
     size_t able = 0;
 
@@ -63,7 +63,7 @@ size_t decide_able(const struct memory *memory, const struct ha_state *state)
 
 static size_t demanded(const struct memory *memory, const struct ha_state *state)
 {
-    const char *setting = memory->set_count == 0 ? "" : memory->sets[memory->set_count - 1];
+    const char *setting = memory->sets.count == 0 ? "" : memory->sets.items[memory->sets.count - 1];
     struct quorum_set set;
 
     return quorum_parse(state->arena, setting, &set, NULL) == STATUS_OK ? set.k : 1;

@@ -26,8 +26,8 @@ static bool is_named(const struct memory *memory, struct arena *arena,
 {
     struct quorum_set set;
 
-    for (size_t i = 0; i < memory->set_count; i++)
-        if (quorum_parse(arena, memory->sets[i], &set, NULL) == STATUS_OK &&
+    for (size_t i = 0; i < memory->sets.count; i++)
+        if (quorum_parse(arena, memory->sets.items[i], &set, NULL) == STATUS_OK &&
             quorum_names(&set, member->node->application_name))
             return true;
     return false;
@@ -37,7 +37,8 @@ static bool is_named(const struct memory *memory, struct arena *arena,
  */
 static bool is_eligible(const struct memory *memory, const struct ha_member *member, bool named)
 {
-    bool synchronous = memory->set_count > 0 && memory->sets[memory->set_count - 1][0] != '\0';
+    bool synchronous =
+        memory->sets.count > 0 && memory->sets.items[memory->sets.count - 1][0] != '\0';
 
     if (member->delayed || named || !synchronous)
         return !member->delayed;
@@ -163,11 +164,11 @@ static void weigh(const struct memory *memory, const struct ha_state *state, con
 void elect_best(const struct memory *memory, const struct ha_state *state, const bool *stopped,
                 bool fenced, struct election *ret_election)
 {
-    struct election election = {.safe = memory->set_count > 0};
+    struct election election = {.safe = memory->sets.count > 0};
 
     list_candidates(memory, state, stopped, fenced, &election);
-    for (size_t i = 0; i < memory->set_count; i++)
-        weigh(memory, state, memory->sets[i], &election);
+    for (size_t i = 0; i < memory->sets.count; i++)
+        weigh(memory, state, memory->sets.items[i], &election);
     if (memory->weak != NULL) {
         election.safe = false;
         snprintf(election.reason, sizeof election.reason,

@@ -12,6 +12,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "lib/data/json.h"
+#include "lib/data/list.h"
 #include "lib/pg/slot_name.h"
 #include "topologies/ha/manual/runbook_fork.h"
 #include "topologies/ha/manual/runbook_restore.h"
@@ -28,21 +29,17 @@ enum {
 
 static struct said *said_of(struct runbook *runbook, const char *event, const char *node)
 {
-    for (size_t i = 0; i < runbook->said_count; i++)
-        if (strcmp(runbook->said[i].event, event) == 0 && strcmp(runbook->said[i].node, node) == 0)
-            return &runbook->said[i];
-    runbook->said = arena_grow(runbook->arena, runbook->said, runbook->said_count,
-                               runbook->said_count + 1, sizeof *runbook->said);
-    struct said *said = &runbook->said[runbook->said_count++];
-    said->event = event;
-    said->node = node;
-    return said;
+    for (size_t i = 0; i < runbook->said.count; i++)
+        if (strcmp(runbook->said.items[i].event, event) == 0 &&
+            strcmp(runbook->said.items[i].node, node) == 0)
+            return &runbook->said.items[i];
+    return LIST_ADD(runbook->arena, runbook->said, .event = event, .node = node);
 }
 
 static void forget_said(struct runbook *runbook)
 {
-    for (size_t i = 0; i < runbook->said_count; i++)
-        runbook->said[i].text[0] = '\0';
+    for (size_t i = 0; i < runbook->said.count; i++)
+        runbook->said.items[i].text[0] = '\0';
 }
 
 void runbook_report_once(struct runbook *runbook, const char *event, const char *node,

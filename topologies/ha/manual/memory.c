@@ -36,12 +36,10 @@ static void incarnation_of(const struct ha_member *member, char text[INCARNATION
 
 static void remember_set(struct memory *memory, const char *setting)
 {
-    for (size_t i = 0; i < memory->set_count; i++)
-        if (strcmp(memory->sets[i], setting) == 0)
+    for (size_t i = 0; i < memory->sets.count; i++)
+        if (strcmp(memory->sets.items[i], setting) == 0)
             return;
-    memory->sets = arena_grow(memory->arena, memory->sets, memory->set_count, memory->set_count + 1,
-                              sizeof *memory->sets);
-    memory->sets[memory->set_count++] = arena_strdup(memory->arena, setting);
+    LIST_ADD(memory->arena, memory->sets, arena_strdup(memory->arena, setting));
 }
 
 /* Only at the levels on and remote_apply is an acknowledged commit flushed by the sync set. */
@@ -155,7 +153,7 @@ struct saved_memory memory_save(struct arena *arena, const struct memory *memory
     return (struct saved_memory){.primary = memory->primary->name,
                                  .timeline = memory->timeline,
                                  .incarnation = memory->incarnation,
-                                 .sync_sets = {memory->set_count, memory->sets},
+                                 .sync_sets = {memory->sets.count, memory->sets.items},
                                  .weak = memory->weak,
                                  .votes = {votes}};
 }

@@ -34,9 +34,9 @@ struct memory {
     const struct topology_node *primary;
     uint32_t timeline;
     char incarnation[INCARNATION_SIZE]; /* of the primary's data folder */
-    size_t set_count;
-    const char **sets; /* different values of synchronous_standby_names under this primary */
-    const char *weak;  /* a synchronous_commit that does not wait for a flush, if one was seen */
+    LIST_OF(const char *)
+    sets;             /* different values of synchronous_standby_names under this primary */
+    const char *weak; /* a synchronous_commit that does not wait for a flush, if one was seen */
     size_t count;
     struct voter *voters; /* the database nodes, in order */
 };

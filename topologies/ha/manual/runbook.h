@@ -10,6 +10,7 @@
 #ifndef ORDEAL_TOPOLOGIES_HA_RUNBOOK_H
 #define ORDEAL_TOPOLOGIES_HA_RUNBOOK_H
 
+#include "lib/data/list.h"
 #include "topologies/ha/manual/decide.h"
 #include "topologies/ha/manual/place.h"
 
@@ -57,18 +58,17 @@ struct runbook {
     bool allow_loss; /* the election of `chosen` was not safe, and the topology allows that */
     const struct topology_node *chosen;
     const struct topology_node *routed; /* where the endpoint is open; NULL: closed */
-    size_t unrouted;        /* client nodes that were not connected when it last changed */
-    int64_t opened_ns;      /* since then */
-    int64_t looked_ns;      /* last look at all members */
-    int64_t accepted_ns;    /* last look at which the primary accepted */
-    int64_t starting_ns;    /* since when its server is up without accepting; 0: not */
-    int64_t interrupted_ns; /* last look of this outage at which decide_interrupted(); 0: none */
-    int64_t io_error_ns;    /* since when logins fail with an I/O error; 0: not */
-    int64_t start_stall_ms; /* a server that starts may stand still for so long */
-    bool alarmed;           /* this outage has been told */
-    bool recalled;          /* its knowledge is from a journal, and may be old */
-    size_t said_count;
-    struct said *said; /* of this outage */
+    size_t unrouted;           /* client nodes that were not connected when it last changed */
+    int64_t opened_ns;         /* since then */
+    int64_t looked_ns;         /* last look at all members */
+    int64_t accepted_ns;       /* last look at which the primary accepted */
+    int64_t starting_ns;       /* since when its server is up without accepting; 0: not */
+    int64_t interrupted_ns;    /* last look of this outage at which decide_interrupted(); 0: none */
+    int64_t io_error_ns;       /* since when logins fail with an I/O error; 0: not */
+    int64_t start_stall_ms;    /* a server that starts may stand still for so long */
+    bool alarmed;              /* this outage has been told */
+    bool recalled;             /* its knowledge is from a journal, and may be old */
+    LIST_OF(struct said) said; /* of this outage */
     size_t care_count;
     struct care *cares; /* the database nodes, in order */
     struct source_check source;

@@ -271,7 +271,7 @@ START_TEST(only_measures_that_are_wanted_are_judged)
     build(1.1);
     comparison.wanted = wanted;
     EXPECT(EXIT_PASS, "storm.p99");
-    ck_assert_uint_eq(comparison.line_count, 1);
+    ck_assert_uint_eq(comparison.lines.count, 1);
     build(1.1);
     comparison.wanted = unknown;
     EXPECT(EXIT_INCONCLUSIVE, "\np99 ", "in only 0 rounds");
@@ -384,9 +384,11 @@ START_TEST(a_matrix_is_judged_as_one)
     }
     struct comparison alone = all[0];
     comparison_judge(arena, &alone, 1);
-    ck_assert_msg(alone.lines[0].paired.differs, "chance %g", alone.lines[0].paired.chance);
+    ck_assert_msg(alone.lines.items[0].paired.differs, "chance %g",
+                  alone.lines.items[0].paired.chance);
     comparison_judge(arena, all, 6);
-    ck_assert_msg(!all[0].lines[0].paired.differs, "chance %g", all[0].lines[0].paired.chance);
+    ck_assert_msg(!all[0].lines.items[0].paired.differs, "chance %g",
+                  all[0].lines.items[0].paired.chance);
 }
 END_TEST
 

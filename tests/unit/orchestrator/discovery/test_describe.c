@@ -70,7 +70,7 @@ static struct found_host *add_member(const char *name, const char *address)
                "/system.slice/system-postgresql.slice/postgresql@16-main.service\n"
                "volume|data|/pg|xfs|1\nvolume|wal|/pg|xfs|1\nprotected|/|9\n"
                "lookup|10.0.0.1|10.0.0.1|\nlookup|10.0.0.2|10.0.0.2|\n");
-    host->server = host->servers;
+    host->server = host->servers.items;
     host->reported_address = address;
     host->settings = found_settings_read(arena, json_of("{'settings': {'listen_addresses': '*'}}"));
     return host;
@@ -126,7 +126,7 @@ static const struct topology *described(void)
 
 static bool guessed(const char *words)
 {
-    return strstr(text_list_join(arena, &description.guesses, "\n"), words) != NULL;
+    return strstr(texts_join(arena, description.guesses, "\n"), words) != NULL;
 }
 
 static bool allows(const struct topology *topology, size_t node, const char *words)
@@ -250,7 +250,7 @@ START_TEST(chooses_addresses_that_the_members_use)
 {
     tell(pg1, "address|10.0.0.100\nlookup|10.0.0.2|10.0.0.2|10.0.0.1\n");
     pg1->reported_address = "10.0.0.100";
-    app->addresses = (struct text_list){0};
+    app->addresses = (struct texts){0};
     tell(app, "address|172.17.0.1\naddress|10.0.0.9\n");
     const struct topology *topology = described();
 
@@ -331,7 +331,7 @@ START_TEST(text_from_the_cluster_stays_text)
 {
     static const char odd[] = "/a b: \"c\" #d\\\n- é}";
 
-    pg1->servers[0].data = pg1->data.mount_point = odd;
+    pg1->servers.items[0].data = pg1->data.mount_point = odd;
     pg1->settings.synchronous_standby_names = "\nkind: lab\r\xc2\x85kind: lab (";
     pg2->application_name = "no";
     cluster.ssh = (struct topology_ssh){.jump = "[::1]:22", .port = 2222};
@@ -350,8 +350,8 @@ static const char *candidates(const char *first, const char *name, const char *h
     const struct peer peer = {.name = name, .host = host, .reporter = pg1};
 
     pg1->destination = first;
-    struct text_list list = survey_candidates(arena, pg1, &peer);
-    return text_list_join(arena, &list, " ");
+    struct texts list = survey_candidates(arena, pg1, &peer);
+    return texts_join(arena, list, " ");
 }
 
 START_TEST(derives_logins_from_the_first)
@@ -369,7 +369,7 @@ END_TEST
 START_TEST(only_a_slot_without_an_owner_is_unused)
 {
     use_patroni(API, "{'slots': {'dr': null}, 'ignore_slots': [{'name': 'barman'}]}");
-    pg1->settings.idle_slots = text_list_words(arena, "dr barman m1 m2 m3", " ");
+    pg1->settings.idle_slots = texts_words(arena, "dr barman m1 m2 m3", " ");
     described();
     ck_assert(guessed("unused replication slots (m3)"));
 }
@@ -582,9 +582,9 @@ static const struct topology *updated(const char *text)
     return status == STATUS_OK ? topology : NULL;
 }
 
-static const char *listed(const struct text_list *list)
+static const char *listed(const struct texts *list)
 {
-    return text_list_join(arena, list, "|");
+    return texts_join(arena, *list, "|");
 }
 
 START_TEST(update_adds_members_and_an_archive_once)
@@ -626,7 +626,7 @@ START_TEST(update_lists_what_it_does_not_change)
     text = replaced(text, "tool: wal-g", "tool: wal-g\n  list-only: yes");
     text = replaced(text, "hosts: [pg1, pg2]", "hosts: [first]");
     text = replaced(text, "- name: pg1\n    address: 10.0.0.1", "- name: first\n    address: one");
-    pg1->servers[0].version = 17;
+    pg1->servers.items[0].version = 17;
     cluster.hosts[1] = app;
     cluster.count = 2;
     gain_member("pg3", "10.0.0.3");

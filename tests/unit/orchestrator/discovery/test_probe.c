@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include "lib/data/list.h"
 #include "lib/os/process.h"
 #include "orchestrator/discovery/probe.h"
 #include "tests/support/commands.h"
@@ -31,9 +32,9 @@ static void teardown(void)
 /* "@" stands for the test's directory. */
 static const char *here(const char *text)
 {
-    struct text_list parts = text_list_split(arena, text, "@");
+    struct texts parts = texts_split(arena, text, "@");
 
-    return text_list_join(arena, &parts, folder);
+    return texts_join(arena, parts, folder);
 }
 
 static void put(const char *path, const char *text)
@@ -126,7 +127,7 @@ START_TEST(a_variable_names_the_file_unless_an_option_does)
         ck_assert((found.prefix.count > 0) == (strstr(commands[i], "envdir") != NULL));
     }
     struct found_archiver lost = archiver_of("WALG_CONFIG_PATH=@/absent wal-g wal-push %p");
-    ck_assert(text_list_has(&lost.obstacles, "config"));
+    ck_assert(texts_has(lost.obstacles, "config"));
 }
 END_TEST
 
@@ -145,7 +146,7 @@ START_TEST(finds_the_settings_in_a_containers_environment)
 
     ck_assert_str_eq(found.repository, "/repo");
     ck_assert_str_eq(found.inherited, "AWS_SECRET_ACCESS_KEY, WALG_FILE_PREFIX");
-    ck_assert(text_list_has(&found.needed, "~postgres/.walg.json"));
+    ck_assert(texts_has(found.needed, "~postgres/.walg.json"));
     ck_assert_uint_eq(found.obstacles.count + found.prefix.count, 0);
 }
 END_TEST
@@ -208,7 +209,7 @@ START_TEST(the_prefix_gives_the_archiver_its_environment)
         ck_assert_msg(found.obstacles.count == 0 && found.config == NULL &&
                           text_equals(found.repository, "/repo"),
                       "%s", commands[i]);
-        text_list_append(arena, &found.prefix, found.program);
+        LIST_ADD(arena, found.prefix, found.program);
         const struct process_spec spec = {.argv = found.prefix.items, .timeout_ms = 10000};
         ck_assert_int_eq(process_run(&spec, &result, NULL), STATUS_OK);
         ck_assert_str_eq(buffer_text(&result.output), "hidden\n");
@@ -228,7 +229,7 @@ START_TEST(names_what_no_prefix_can_supply)
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         struct found_archiver found = archiver_of(cases[i][0]);
 
-        ck_assert_str_eq(text_list_at(&found.obstacles, 0), cases[i][1]);
+        ck_assert_str_eq(texts_at(found.obstacles, 0), cases[i][1]);
     }
     put("@/computes", "#!/bin/sh\neval $(keys)\nexec wal-g $*\n");
     ck_assert_str_eq(archiver_of("@/computes wal-push %p").program, here("@/computes"));
@@ -255,7 +256,7 @@ START_TEST(follows_lvm_and_raid_to_the_disks)
                           "sh",      folder,    "/proc", here("@/a/b"), NULL};
     struct found_host host = probed(argv, NULL);
 
-    ck_assert_str_eq(text_list_join(arena, &host.data.disks, "; "),
+    ck_assert_str_eq(texts_join(arena, host.data.disks, "; "),
                      "nvme0n1: Fast SSD, firmware E1; nvme1n1: Fast SSD, firmware E1");
     ck_assert_str_eq(host.wal.file_system, host.data.file_system);
     ck_assert_str_eq(host.data.shared_with, here("@/a/b"));
@@ -267,7 +268,7 @@ START_TEST(tells_added_addresses_from_the_first)
     struct found_host host = probed_alone(
         "for a in 9/24 5/24 6/32; do ip address add 10.0.0.$a dev lo; done", PROBE_HOST);
 
-    ck_assert_str_eq(text_list_join(arena, &host.added, " "), "10.0.0.6 10.0.0.5");
+    ck_assert_str_eq(texts_join(arena, host.added, " "), "10.0.0.6 10.0.0.5");
 }
 END_TEST
 
@@ -281,7 +282,7 @@ START_TEST(asks_the_consul_agent_for_its_servers)
                      "set -- consul http://127.0.0.1:8500 '' '' ''",
                      PROBE_DCS);
 
-    ck_assert_str_eq(text_list_join(arena, &host.dcs_servers, " "), "10.0.0.1 fd00::2");
+    ck_assert_str_eq(texts_join(arena, host.dcs_servers, " "), "10.0.0.1 fd00::2");
 }
 END_TEST
 
@@ -290,7 +291,7 @@ START_TEST(tells_wal_e_from_its_directory)
     must_shell("cd %s && mkdir wal-e && cp /bin/true bin/envdir", folder);
     struct found_archiver found = archiver_of("envdir \"@/wal-e\" wal-e wal-push \"%p\"");
 
-    ck_assert(found.tool == NULL && text_list_has(&found.obstacles, "wal-e"));
+    ck_assert(found.tool == NULL && texts_has(found.obstacles, "wal-e"));
     ck_assert_uint_eq(archiver_of("cp %p @/wal-e").obstacles.count, 0);
 }
 END_TEST

@@ -415,8 +415,8 @@ static enum fault_cost worst_cost(struct arena *arena, const struct scenario *wr
 
     sim_prepare(WITH_ARCHIVE, SHORT_FAULT);
     struct topology topology = *sim_run.topology;
-    struct topology_node *nodes = arena_grow(arena, topology.nodes, topology.node_count,
-                                             topology.node_count + 1, sizeof *nodes);
+    struct topology_node *nodes =
+        arena_copy(arena, topology.nodes, topology.node_count, sizeof *nodes);
     nodes[topology.node_count++] =
         (struct topology_node){.name = "a1", .zone = "d", .roles = ROLE_ARCHIVE};
     topology.nodes = nodes;

@@ -136,9 +136,9 @@ START_TEST(every_sync_set_in_force_is_remembered)
     look();
     memory_learn(&memory, &state);
     memory_learn(&memory, &state);
-    ck_assert_uint_eq(memory.set_count, 2);
-    ck_assert_str_eq(memory.sets[0], "ANY 1 (n2, n3)");
-    ck_assert_str_eq(memory.sets[1], "ANY 2 (n2, n3)");
+    ck_assert_uint_eq(memory.sets.count, 2);
+    ck_assert_str_eq(memory.sets.items[0], "ANY 1 (n2, n3)");
+    ck_assert_str_eq(memory.sets.items[1], "ANY 2 (n2, n3)");
     ck_assert_ptr_null(memory.weak);
     model[0].level = "remote_write";
     look();
@@ -153,7 +153,7 @@ START_TEST(nothing_is_learnt_from_a_replaced_primary)
     model[0].sync_set = "";
     look();
     memory_learn(&memory, &state);
-    ck_assert_uint_eq(memory.set_count, 1);
+    ck_assert_uint_eq(memory.sets.count, 1);
 }
 END_TEST
 
@@ -609,8 +609,8 @@ START_TEST(a_sync_set_names_members_by_application_name)
 
     look();
     struct topology_node node = *member("n2")->node;
-    memory.sets = &set;
-    memory.set_count = 1;
+    memory.sets.items = &set;
+    memory.sets.count = 1;
     ck_assert_uint_eq(decide_able(&memory, &state), 1);
     node.application_name = "Replica.B";
     state.members[1].node = &node;

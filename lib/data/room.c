@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-#include "orchestrator/analysis/room.h"
+#include "lib/data/room.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * Memory for an array whose length is not known in advance. Unlike arena_grow(), growing leaves no
+ * Memory for an array that may become large. Unlike with LIST_ADD(), growing leaves no
  * old copy behind. It is freed with the arena.
  *
  *     ROOM_LIST(struct gap) gaps = {0};
  *     ROOM_APPEND(gaps, arena, gap);
  */
-#ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_ROOM_H
-#define ORDEAL_ORCHESTRATOR_ANALYSIS_ROOM_H
+#ifndef ORDEAL_LIB_DATA_ROOM_H
+#define ORDEAL_LIB_DATA_ROOM_H
 
 #include "lib/base/arena.h"
 
