@@ -54,14 +54,12 @@ static enum status session_open(const struct method_call *call, json_t **ret_res
 }
 
 /* Faults that are open stay under their leases, which nobody renews any more. */
-static enum status session_close(const struct method_call *call, json_t **ret_result,
-                                 struct error *err)
+static enum status session_close(const struct method_call *call, json_t **, struct error *err)
 {
     struct agent *agent = call->agent;
     const struct session_close_request *request = call->request;
     enum status status = STATUS_OK;
 
-    (void) ret_result;
     if (request->purge && !data_layout_is_needed(call->session))
         status = spool_remove(call->state_folder, call->session->run, err);
     else
@@ -72,14 +70,12 @@ static enum status session_close(const struct method_call *call, json_t **ret_re
 }
 
 /* Faults check the addresses and ports when they use them. */
-static enum status session_tunnels(const struct method_call *call, json_t **ret_result,
-                                   struct error *err)
+static enum status session_tunnels(const struct method_call *call, json_t **, struct error *err)
 {
     struct session *session = call->agent->session;
     const struct session_tunnels_request *request = call->request;
     const json_t *tunnels = values_in((struct values){call->params}, "tunnels").json;
 
-    (void) ret_result;
     EACH (tunnel, request->tunnels)
         if (session_peer(session, tunnel->node) == NULL)
             return error_set(err, STATUS_INVALID,

@@ -76,9 +76,8 @@ static void close_inherited(int keep)
     own_descriptors_close((unsigned) keep + 1, UINT_MAX, CLOSE_NOW);
 }
 
-static void on_stall_signal(int number)
+static void on_stall_signal(int)
 {
-    (void) number;
     deadlines_expire_distant();
 }
 
@@ -230,19 +229,17 @@ static void drain(struct job *job)
     job->output = -1;
 }
 
-static void on_output(void *argument, short events)
+static void on_output(void *argument, short)
 {
-    (void) events;
     drain(argument);
 }
 
 /* What a child of the child still writes is not waited for. */
-static void on_end(void *argument, short events)
+static void on_end(void *argument, short)
 {
     struct job *job = argument;
     int wait_status = 0;
 
-    (void) events;
     drain(job);
     if (process_reap(&job->process, deadline_in_ms(GRACE_MS), &wait_status, NULL) != STATUS_OK)
         return;

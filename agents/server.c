@@ -338,11 +338,10 @@ static void on_message(void *argument, struct rpc *rpc, json_t *message)
         log_line(LOG_WARNING, "could not respond to %s: %s", connection->peer, err.message);
 }
 
-static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
+static void on_closed(void *argument, struct rpc *, const struct error *reason)
 {
     struct connection *connection = argument;
 
-    (void) rpc;
     log_line(reason->code == STATUS_UNREACHABLE ? LOG_INFO : LOG_WARNING, "connection from %s: %s",
              connection->peer, reason->message);
     connection_free(connection);
@@ -378,7 +377,7 @@ static size_t connection_count(const struct agent *agent)
     return count;
 }
 
-static void accept_connection(void *argument, short events)
+static void accept_connection(void *argument, short)
 {
     static const struct rpc_events rpc_events = {.message = on_message, .closed = on_closed};
     struct agent *agent = argument;
@@ -388,7 +387,6 @@ static void accept_connection(void *argument, short events)
         accept4(agent->listener, (struct sockaddr *) &address, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
     struct error err;
 
-    (void) events;
     if (fd < 0)
         return;
     if (connection_count(agent) >= CONNECTIONS_MAX) {

@@ -12,6 +12,6 @@
 #include "lib/base/error.h"
 
 /* Runs until SIGTERM (STATUS_OK) or until it cannot go on. */
-MUST_CHECK enum status agent_run(const struct agent_options *options, struct error *err);
+enum status agent_run(const struct agent_options *options, struct error *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/allow_list.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -64,7 +65,7 @@ static const struct {
     {"user-load.start", "load.password-file", "password-file"},
 };
 
-enum { PARAMETERS = sizeof parameters / sizeof parameters[0] };
+enum { PARAMETERS = countof(parameters) };
 
 /* --- comparing ------------------------------------------------------------------------------- */
 

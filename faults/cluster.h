@@ -3,8 +3,6 @@
 #ifndef ORDEAL_FAULTS_CLUSTER_H
 #define ORDEAL_FAULTS_CLUSTER_H
 
-#include <stdbool.h>
-
 /* A node as a fault sees it. */
 struct fault_peer {
     const char *name, *address;

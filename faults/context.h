@@ -4,7 +4,6 @@
 #define ORDEAL_FAULTS_CONTEXT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/types.h>

@@ -7,7 +7,6 @@
 #define ORDEAL_FAULTS_EXAMPLE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/buffer.h"
@@ -82,19 +81,17 @@ struct example_nodes {
 };
 
 /* Parameters that are written as in `with`, validated and completed. The caller owns them. */
-MUST_CHECK enum status fault_parse_params(const struct fault *fault, const char *pairs,
-                                          struct example_nodes nodes, json_t **ret_params,
-                                          struct error *err);
+enum status fault_parse_params(const struct fault *fault, const char *pairs,
+                               struct example_nodes nodes, json_t **ret_params, struct error *err);
 /* The same for a variant of the example. */
-MUST_CHECK enum status fault_example_params(const struct fault *fault, enum example_variant variant,
-                                            struct example_nodes nodes, json_t **ret_params,
-                                            struct error *err);
+enum status fault_example_params(const struct fault *fault, enum example_variant variant,
+                                 struct example_nodes nodes, json_t **ret_params,
+                                 struct error *err);
 /*
  * Appends the variant as arguments of `ordeal`: "inject FAULT --target ...". Variants other than
  * the documented one last a second, or as long as their effect takes to build up.
  */
-MUST_CHECK enum status fault_example_command(const struct fault *fault,
-                                             enum example_variant variant, struct buffer *command,
-                                             struct error *err);
+enum status fault_example_command(const struct fault *fault, enum example_variant variant,
+                                  struct buffer *command, struct error *err);
 
 #endif

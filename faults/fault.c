@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -388,7 +389,7 @@ const char *effect_name(enum effect effect)
 
 enum effect effect_from_name(const char *name)
 {
-    for (size_t i = 0; i < sizeof effect_names / sizeof effect_names[0]; i++)
+    for (size_t i = 0; i < countof(effect_names); i++)
         if (strcmp(effect_names[i], name) == 0)
             return (enum effect) i;
     return EFFECT_UNKNOWN;

@@ -19,7 +19,6 @@
 #define ORDEAL_FAULTS_FAULT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "faults/call.h"
@@ -173,9 +172,9 @@ struct fault {
 const struct fault *fault_find(const char *name);
 const struct fault *const *fault_list(void);
 /* Parameters complete and valid (param_complete(), then validate()). */
-MUST_CHECK enum status fault_validate(const struct fault *fault, json_t *params, struct error *err);
+enum status fault_validate(const struct fault *fault, json_t *params, struct error *err);
 /* An agent's answer to fault.supported: STATUS_UNSUPPORTED unless it may inject the fault. */
-MUST_CHECK enum status fault_check_answer(const json_t *answer, struct error *err);
+enum status fault_check_answer(const json_t *answer, struct error *err);
 /* A record as others than its node may see it; the caller owns that. */
 json_t *fault_public_record(const struct fault *fault, const json_t *record);
 /* These and fault_impact() also take the incomplete parameters of a plan or an older run. */
@@ -185,8 +184,8 @@ unsigned fault_causes(const struct fault *fault, const json_t *params, const jso
 bool fault_builds_up(const struct fault *fault);
 int64_t fault_settle_ms(const struct fault *fault, const json_t *params);
 /* With valid parameters: STATUS_INVALID when it would be undone before its effect was complete. */
-MUST_CHECK enum status fault_check_settled(const struct fault *fault, const json_t *params,
-                                           int64_t hold_ms, struct error *err);
+enum status fault_check_settled(const struct fault *fault, const json_t *params, int64_t hold_ms,
+                                struct error *err);
 /*
  * `effect` {state, text, numbers} is what was seen just before the undo. Does it say how the fault
  * held? Not when all that it was on has ended: what was seen at first counts then.

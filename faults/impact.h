@@ -4,7 +4,6 @@
 #define ORDEAL_FAULTS_IMPACT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/error.h"
@@ -65,7 +64,7 @@ struct fault_variant {
     const char *with; /* as in the example, without `peers`, which are drawn */
 };
 
-#define FAULT_VARIANTS(...) ((const struct fault_variant[]){__VA_ARGS__, {0}})
+#define FAULT_VARIANTS(...) ((const struct fault_variant[]) {__VA_ARGS__, {0}})
 
 /* The descriptor's `impact`; without one, what follows from its `failure` and `destroys`. */
 unsigned fault_impact(const struct fault *fault, const json_t *params);

@@ -4,12 +4,11 @@
 #define ORDEAL_FAULTS_METRIC_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"
 
-#define METRIC_MIB (1.0 / (1 << 20)) /* the scale from bytes to MiB */
+constexpr double METRIC_MIB = 1.0 / (1 << 20); /* the scale from bytes to MiB */
 
 struct fault_metric {
     const char *key;   /* in the numbers of its observation; "a.b" is member b of object a */

@@ -17,9 +17,7 @@ struct policy_file {
 };
 
 #define KEY(key, kind, member, ...)                                                                \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct policy_file, member), __VA_ARGS__     \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct policy_file, member), __VA_ARGS__}
 
 const struct yaml_field policy_file_fields[] = {
     KEY("schema", YAML_TEXT, schema, .required = true),

@@ -37,8 +37,8 @@ struct undo_record;
 #define UNDO_PART .if_lost = SCHEMA_PARTLY_USABLE
 
 /* Fills the zeroed `out`. STATUS_INVALID unless `json` is intact. */
-MUST_CHECK enum status fault_read_struct(struct arena *arena, const struct schema *schema,
-                                         const json_t *json, void *out, struct error *err);
+enum status fault_read_struct(struct arena *arena, const struct schema *schema, const json_t *json,
+                              void *out, struct error *err);
 
 /*
  * A parameter is REQUIRED(type, member, ...), OPTIONAL(type, member, ...) or DEFAULT(type, member,

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_TOPOLOGIES_CONSUMER_PROMISE_H
 #define ORDEAL_TOPOLOGIES_CONSUMER_PROMISE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 

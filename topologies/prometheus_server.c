@@ -68,10 +68,7 @@ void prometheus_server_read(struct prometheus_server *server, const struct yaml_
 /* ---- the section of a topology ---- */
 
 #define KEY(key, kind, member, ...)                                                                \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct topology_prometheus, member),         \
-        __VA_ARGS__                                                                                \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct topology_prometheus, member), __VA_ARGS__}
 
 const struct yaml_field topology_prometheus_fields[] = {
     PROMETHEUS_SERVER_FIELDS(KEY),

@@ -12,9 +12,7 @@ struct file {
 };
 
 #define KEY(key, member, ...)                                                                      \
-    {                                                                                              \
-        .name = key, .type = YAML_TEXT, .offset = offsetof(struct redfish, member), __VA_ARGS__    \
-    }
+    {.name = key, .type = YAML_TEXT, .offset = offsetof(struct redfish, member), __VA_ARGS__}
 
 static const struct yaml_field node_fields[] = {
     KEY("name", name, .required = true),

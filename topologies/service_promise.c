@@ -2,10 +2,11 @@
 #include "topologies/service_promise.h"
 
 #define FIELD(key, kind, member, most)                                                             \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct service_promise, member),             \
-        .minimum = 1, .maximum = most                                                              \
-    }
+    {.name = key,                                                                                  \
+     .type = kind,                                                                                 \
+     .offset = offsetof(struct service_promise, member),                                           \
+     .minimum = 1,                                                                                 \
+     .maximum = most}
 
 const struct yaml_field service_promise_fields[] = {
     FIELD("rate", YAML_PERCENT, rate_percent, 99), /* chance alone would miss 100% */

@@ -2,6 +2,7 @@
 /* Looking up the nodes of a topology, and the names that topology files and lab files share. */
 #include "topologies/topology.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/yaml_schema.h"
@@ -86,7 +87,7 @@ static const struct {
     {"dcs", ROLE_DCS},           {"archive", ROLE_ARCHIVE}, {"proxy", ROLE_PROXY},
 };
 
-enum { ROLE_COUNT = sizeof roles / sizeof roles[0] };
+enum { ROLE_COUNT = countof(roles) };
 
 json_t *topology_role_names(unsigned mask)
 {

@@ -6,7 +6,6 @@
 #define ORDEAL_TOPOLOGIES_TOPOLOGY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"
@@ -163,9 +162,8 @@ struct topology {
 };
 
 /* Everything wrong is in `errors`, the status is STATUS_INVALID then. */
-MUST_CHECK enum status topology_load(struct arena *arena, const char *path,
-                                     struct topology **ret_topology, struct yaml_errors *errors,
-                                     struct error *err);
+enum status topology_load(struct arena *arena, const char *path, struct topology **ret_topology,
+                          struct yaml_errors *errors, struct error *err);
 /* The same for a file that is loaded already; NULL after an error. */
 struct topology *topology_read(struct arena *arena, const char *path, const struct yaml_node *root,
                                struct yaml_errors *errors);

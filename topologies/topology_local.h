@@ -39,10 +39,10 @@ struct topology_url {
 #define TOPOLOGY_URL_NODE "endpoint"
 
 /* Makes an empty topology one of this connection string. */
-MUST_CHECK enum status topology_set_url(struct arena *arena, struct topology *topology,
-                                        const char *text, struct error *err);
-MUST_CHECK enum status topology_add_member(struct arena *arena, struct topology_url *url,
-                                           const char *text, struct error *err);
+enum status topology_set_url(struct arena *arena, struct topology *topology, const char *text,
+                             struct error *err);
+enum status topology_add_member(struct arena *arena, struct topology_url *url, const char *text,
+                                struct error *err);
 /* The members' names in ledgers and reports. */
 json_t *topology_member_labels(const struct topology_url *url);
 /* NULL if there is none. */

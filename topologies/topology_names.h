@@ -3,7 +3,6 @@
 #ifndef ORDEAL_TOPOLOGIES_TOPOLOGY_NAMES_H
 #define ORDEAL_TOPOLOGIES_TOPOLOGY_NAMES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 /* 1 to `longest` characters, and not beginning like an option or a hidden file. */

@@ -9,6 +9,7 @@
 #include <fts.h>
 #include <limits.h>
 #include <search.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -54,7 +55,7 @@ static size_t name_length(const char *base)
     static const char *const others[] = {".partial", ".backup", ".json", ".tmp", "_", OBJECT_KEPT};
     size_t digits = strspn(base, "0123456789ABCDEF");
 
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+    for (size_t i = 0; i < countof(others); i++)
         if (strstr(base + digits, others[i]) != NULL)
             return 0;
     if (digits == TIMELINE_DIGITS && strncmp(base + digits, history, strlen(history)) == 0)

@@ -13,22 +13,15 @@ struct trial_view;
 
 extern const struct method archive_methods[];
 
-MUST_CHECK enum status archive_needs(const struct method_call *call, json_t **ret_result,
-                                     struct error *err);
-MUST_CHECK enum status archive_list(const struct method_call *call, json_t **ret_result,
-                                    struct error *err);
-MUST_CHECK enum status archive_push(const struct method_call *call, json_t **ret_result,
-                                    struct error *err);
-MUST_CHECK enum status archive_scan(const struct method_call *call, json_t **ret_result,
-                                    struct error *err);
-MUST_CHECK enum status archive_restore(const struct method_call *call, json_t **ret_result,
-                                       struct error *err);
-MUST_CHECK enum status archive_trial(const struct method_call *call, json_t **ret_result,
-                                     struct error *err);
+enum status archive_needs(const struct method_call *call, json_t **ret_result, struct error *err);
+enum status archive_list(const struct method_call *call, json_t **ret_result, struct error *err);
+enum status archive_push(const struct method_call *call, json_t **ret_result, struct error *err);
+enum status archive_scan(const struct method_call *call, json_t **ret_result, struct error *err);
+enum status archive_restore(const struct method_call *call, json_t **ret_result, struct error *err);
+enum status archive_trial(const struct method_call *call, json_t **ret_result, struct error *err);
 /* archive_restore() with that view of the files; NULL: as they are. */
-MUST_CHECK enum status archive_restore_in(const struct method_call *call,
-                                          const struct trial_view *view, json_t **ret_result,
-                                          struct error *err);
+enum status archive_restore_in(const struct method_call *call, const struct trial_view *view,
+                               json_t **ret_result, struct error *err);
 /* Where a trial puts its copy if the scratch directory has no room. */
 const char *archive_trial_beside_data(struct arena *arena, const struct session *session);
 /* A session lacks an archive that is only listed, so `argv` tells where its secrets are. */

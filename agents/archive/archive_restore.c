@@ -7,6 +7,7 @@
  */
 #include <fcntl.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -226,7 +227,7 @@ static enum status create_omitted(const struct restore *restore, struct error *e
     static const char *const names[] = {"pg_wal",    "pg_dynshmem",  "pg_notify",   "pg_replslot",
                                         "pg_serial", "pg_snapshots", "pg_stat_tmp", "pg_subtrans"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         TRY(postgres_files_create(
             restore->session,
             arena_printf(restore->arena, "%s/%s", restore->request->data, names[i]), err));
@@ -359,7 +360,7 @@ static void stop(struct process *server)
     static const int signals[] = {SIGINT, SIGQUIT};
     int ended = 0;
 
-    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++)
+    for (size_t i = 0; i < countof(signals); i++)
         if (kill(server->pid, signals[i]) == 0 &&
             process_reap(server, deadline_in_ms(STOP_MS), &ended, NULL) == STATUS_OK)
             return;

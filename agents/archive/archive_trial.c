@@ -5,6 +5,7 @@
  * environment, and only the files that an erase leaves (trial_view.c).
  */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/statvfs.h>
 
@@ -38,7 +39,7 @@ static enum status choose_place(const struct archive_trial_request *request,
     int64_t needed = request->bytes / 4 * 5;
     struct statvfs volume;
 
-    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+    for (size_t i = 0; i < countof(places); i++) {
         view->copy = places[i];
         if (!path_is_within(view->copy, view->layout.data) &&
             statvfs(tree_parent(arena, view->copy), &volume) == 0 &&
@@ -90,7 +91,7 @@ static enum status set_environment(struct trial_view *view, struct error *err)
         {"NOTIFY_SOCKET", ""}}; /* systemd must not hear from the copy */
     const char **all = process_environment(arena, pg_postmaster(view->layout.data));
 
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++) {
+    for (size_t i = 0; i < countof(own); i++) {
         const char *setting = arena_printf(arena, "%s=%s", own[i][0], own[i][1]);
 
         if (setenv(own[i][0], own[i][1], 1) != 0)

@@ -19,8 +19,8 @@ struct backup_service {
  * Does nothing for other archivers, or if the archiver may have a service of its own, which this
  * one would replace. Call backup_service_end() after a failure, too.
  */
-MUST_CHECK enum status backup_service_begin(struct arena *arena, const struct session *session,
-                                            struct backup_service *service, struct error *err);
+enum status backup_service_begin(struct arena *arena, const struct session *session,
+                                 struct backup_service *service, struct error *err);
 void backup_service_end(struct backup_service *service);
 
 #endif

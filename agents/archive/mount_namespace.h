@@ -3,8 +3,6 @@
 #ifndef ORDEAL_AGENTS_ARCHIVE_MOUNT_NAMESPACE_H
 #define ORDEAL_AGENTS_ARCHIVE_MOUNT_NAMESPACE_H
 
-#include <stdbool.h>
-
 /* The descriptors by which the process returns. */
 struct mount_namespace {
     int mounts, root, current;

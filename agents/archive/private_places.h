@@ -11,8 +11,7 @@
 #include "lib/schema/schema.h"
 
 /* postgres_run(); without `places`, which are absolute paths, there is no namespace. */
-MUST_CHECK enum status private_places_run(const struct session *session, struct texts places,
-                                          const char *const *argv, int64_t deadline_ns,
-                                          struct error *err);
+enum status private_places_run(const struct session *session, struct texts places,
+                               const char *const *argv, int64_t deadline_ns, struct error *err);
 
 #endif

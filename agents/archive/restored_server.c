@@ -2,6 +2,7 @@
 #include "agents/archive/restored_server.h"
 
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -85,7 +86,7 @@ const char *restored_server_advice(const char *log)
         {"could not create any Unix-domain sockets", "Choose a shorter \"archive: scratch\"."},
     };
 
-    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+    for (size_t i = 0; i < countof(causes); i++)
         if (strstr(log, causes[i].sign) != NULL)
             return causes[i].advice;
     OWNED_ARENA struct arena *arena = arena_new();

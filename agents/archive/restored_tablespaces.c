@@ -4,6 +4,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <linux/seccomp.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -130,7 +131,7 @@ const struct sock_fprog *restored_tablespaces_filter(void)
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | EPERM),
         BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
     };
-    static const struct sock_fprog filter = {sizeof steps / sizeof steps[0], steps};
+    static const struct sock_fprog filter = {countof(steps), steps};
 
     return &filter;
 }

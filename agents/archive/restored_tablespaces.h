@@ -13,8 +13,7 @@
  * After a fetch: makes each tablespace a link into the scratch directories, and removes
  * tablespace_map. STATUS_UNSUPPORTED if the archiver has linked one to another place.
  */
-MUST_CHECK enum status restored_tablespaces_relocate(const struct session *restored,
-                                                     struct error *err);
+enum status restored_tablespaces_relocate(const struct session *restored, struct error *err);
 /* For the server: with it, the replay of CREATE TABLESPACE fails before it has changed anything. */
 const struct sock_fprog *restored_tablespaces_filter(void);
 

@@ -46,6 +46,6 @@ int64_t scan_intact(const struct scan *scan);
  * scan_fetch.c: fetches, examines and removes one object at a time, since there may be no room for
  * all. STATUS_NOT_FOUND: the archiver has none of them. `ret_waited_ms` is -1 if some are missing.
  */
-MUST_CHECK enum status scan_fetch_all(struct scan *scan, int64_t *ret_waited_ms, struct error *err);
+enum status scan_fetch_all(struct scan *scan, int64_t *ret_waited_ms, struct error *err);
 
 #endif

@@ -13,12 +13,12 @@
 /* A second directory beside it, for tablespaces, which is removed with it. */
 const char *scratch_annex(struct arena *arena, const char *path);
 /* Creates it empty. Every program that the caller starts from now on belongs to it. */
-MUST_CHECK enum status scratch_create(const struct session *session, const char *path,
-                                      int64_t deadline_ns, struct error *err);
+enum status scratch_create(const struct session *session, const char *path, int64_t deadline_ns,
+                           struct error *err);
 /* Kills those programs and their descendants, also of an earlier job. */
 void scratch_kill_programs(const char *path, int64_t deadline_ns);
 /* Kills them, and removes it. */
-MUST_CHECK enum status scratch_remove(const struct session *session, const char *path,
-                                      int64_t deadline_ns, struct error *err);
+enum status scratch_remove(const struct session *session, const char *path, int64_t deadline_ns,
+                           struct error *err);
 
 #endif

@@ -18,9 +18,8 @@ struct slow_store {
 };
 
 /* STATUS_UNSUPPORTED without an archive in S3. slow_store_end() follows in any case. */
-MUST_CHECK enum status slow_store_begin(const struct session *session, int64_t bytes_per_second,
-                                        int64_t deadline_ns, struct slow_store *store,
-                                        struct error *err);
+enum status slow_store_begin(const struct session *session, int64_t bytes_per_second,
+                             int64_t deadline_ns, struct slow_store *store, struct error *err);
 /* Bytes that went that way. */
 int64_t slow_store_end(struct slow_store *store);
 

@@ -17,8 +17,8 @@ struct trial_view {
 };
 
 /* Only inside mount_namespace_enter(). */
-MUST_CHECK enum status trial_view_mount(const struct trial_view *view, struct error *err);
+enum status trial_view_mount(const struct trial_view *view, struct error *err);
 /* After the fetch: points the copy's tablespace links at where their files really are. */
-MUST_CHECK enum status trial_view_relink(const struct trial_view *view, struct error *err);
+enum status trial_view_relink(const struct trial_view *view, struct error *err);
 
 #endif

@@ -15,9 +15,8 @@ enum { CHILDREN_MAX = 2 * LEDGER_NODES_MAX + 1 }; /* the first is the consumer *
 static struct process children[CHILDREN_MAX];
 static struct consumer_status *statuses;
 
-static void on_session_end(void *argument)
+static void on_session_end(void *)
 {
-    (void) argument;
     for (size_t i = 0; i < CHILDREN_MAX; i++)
         if (children[i].pid != 0)
             process_kill(&children[i]);
@@ -88,13 +87,12 @@ static bool is_running(struct process *child)
 }
 
 static enum status poll_children(const struct method_call *call, json_t **ret_result,
-                                 struct error *err)
+                                 struct error *)
 {
     const struct consumers_poll_request *request = call->request;
     const char *reader_problem = "";
     bool running = false;
 
-    (void) err;
     for (size_t i = 0; statuses != NULL && i < CHILDREN_MAX; i++) {
         if (request->stop)
             statuses[i].order = request->catch_up ? CONSUMER_CATCH_UP : CONSUMER_STOP;

@@ -31,15 +31,15 @@ struct consumer {
 };
 
 /* These run until they are told to stop, and fail only if their file cannot be written. */
-MUST_CHECK enum status change_stream_run(struct consumer *consumer, struct error *err);
-MUST_CHECK enum status reader_run(struct consumer *consumer, struct error *err);
+enum status change_stream_run(struct consumer *consumer, struct error *err);
+enum status reader_run(struct consumer *consumer, struct error *err);
 
-MUST_CHECK enum status consumer_file_create(struct consumer *consumer, struct error *err);
+enum status consumer_file_create(struct consumer *consumer, struct error *err);
 void consumer_file_add(struct consumer *consumer, struct ledger_record record);
 /* Adds the record as a SESSION_END, and shows the error to the agent. */
 void consumer_file_add_error(struct consumer *consumer, struct ledger_record record,
                              const struct error *error);
-MUST_CHECK enum status consumer_file_sync(struct consumer *consumer, struct error *err);
+enum status consumer_file_sync(struct consumer *consumer, struct error *err);
 /* The file's number for the node with this address; 0 if there is none. */
 uint16_t consumer_file_node(const struct consumer *consumer, const char *address);
 void consumer_complain(struct consumer *consumer, const struct error *error);

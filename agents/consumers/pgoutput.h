@@ -3,7 +3,6 @@
 #ifndef ORDEAL_AGENTS_CONSUMERS_PGOUTPUT_H
 #define ORDEAL_AGENTS_CONSUMERS_PGOUTPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -69,15 +69,15 @@ struct agent {
 
 struct connection *agent_connection(struct agent *agent, int64_t id);
 /* Open, or come back to, the session on the connection that is being served. */
-MUST_CHECK enum status agent_open_session(struct agent *agent, const struct method_call *call,
-                                          struct error *err);
+enum status agent_open_session(struct agent *agent, const struct method_call *call,
+                               struct error *err);
 /* The run whose orchestrator is connected now, or NULL. */
 const char *agent_serving_run(struct agent *agent);
 void agent_end_session(struct agent *agent);
 
 /* Fork a child for a job method; its id goes to the caller at once, its result later. */
-MUST_CHECK enum status job_start(const struct method *method, const struct method_call *call,
-                                 int64_t *ret_job, struct error *err);
+enum status job_start(const struct method *method, const struct method_call *call, int64_t *ret_job,
+                      struct error *err);
 /* Those of the session, without a word to anybody. An emergency stop or a recovery goes on. */
 void jobs_kill(struct agent *agent);
 /*

@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -145,7 +146,7 @@ static enum status read_refusal(const char *line, struct error *err)
                  {"absent ", STATUS_NOT_FOUND},
                  {"refused ", STATUS_REFUSED}};
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         size_t length = strlen(kinds[i].word);
         if (strncmp(line, kinds[i].word, length) == 0)
             return error_set(err, kinds[i].status, "guardian: %s", line + length);

@@ -10,7 +10,6 @@
 #define ORDEAL_AGENTS_GUARDIAN_CLIENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agents/guardian/journal.h"
@@ -28,16 +27,15 @@ struct guardian_connection {
 void guardian_disconnect(struct guardian_connection *connection);
 #define OWNED_GUARDIAN __attribute__((cleanup(guardian_disconnect)))
 
-MUST_CHECK enum status guardian_connect(const char *state_folder, int64_t deadline_ns,
-                                        struct guardian_connection *ret_connection,
-                                        struct error *err);
+enum status guardian_connect(const char *state_folder, int64_t deadline_ns,
+                             struct guardian_connection *ret_connection, struct error *err);
 /*
  * One request without its line end, `body` behind it or NULL. The lines before `ok` go to `lines`
  * (NULL: dropped). STATUS_FAILED carries the text of an `error`.
  */
-MUST_CHECK enum status guardian_ask(struct guardian_connection *connection, const char *request,
-                                    const char *body, int64_t deadline_ns, struct buffer *lines,
-                                    struct error *err);
+enum status guardian_ask(struct guardian_connection *connection, const char *request,
+                         const char *body, int64_t deadline_ns, struct buffer *lines,
+                         struct error *err);
 
 /* One line of `list`. */
 struct guardian_record {
@@ -65,9 +63,9 @@ struct guardian_events {
     void (*lost)(void *argument, const struct error *reason);
 };
 
-MUST_CHECK enum status guardian_link_new(struct loop *loop, const char *state_folder,
-                                         const struct guardian_events *events, void *argument,
-                                         struct guardian_link **ret_link, struct error *err);
+enum status guardian_link_new(struct loop *loop, const char *state_folder,
+                              const struct guardian_events *events, void *argument,
+                              struct guardian_link **ret_link, struct error *err);
 void guardian_link_free(struct guardian_link *link);
 void guardian_link_renew(struct guardian_link *link, const char *run, int64_t lease_ms);
 /*

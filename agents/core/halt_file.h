@@ -10,7 +10,6 @@
 #define ORDEAL_AGENTS_HALT_FILE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/error.h"
@@ -23,10 +22,10 @@ struct halt {
 /* False when there is none. What cannot be looked at counts as one. */
 bool halt_read(const char *state_folder, struct halt *ret_halt);
 /* It counts from its creation on, also when the rest fails; durable when this returns STATUS_OK. */
-MUST_CHECK enum status halt_write(const char *state_folder, const char *reason, const char *by,
-                                  struct error *err);
+enum status halt_write(const char *state_folder, const char *reason, const char *by,
+                       struct error *err);
 /* STATUS_OK also when there was none. */
-MUST_CHECK enum status halt_remove(const char *state_folder, struct error *err);
+enum status halt_remove(const char *state_folder, struct error *err);
 /* {reason, by, since} */
 json_t *halt_json(const struct halt *halt);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/core/method.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #define METHODS(table) extern const struct method table[];
@@ -15,7 +16,7 @@ const struct method *method_find(const char *name)
 #undef METHODS
     };
 
-    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
+    for (size_t i = 0; i < countof(tables); i++)
         for (const struct method *method = tables[i]; method->name != NULL; method++)
             if (strcmp(method->name, name) == 0)
                 return method;

@@ -14,29 +14,26 @@
 #include "faults/fault.h"
 
 /* Of a request, before it is carried out; `session` is NULL for methods that need none. */
-MUST_CHECK enum status permission_of_method(const char *state_folder, const struct session *session,
-                                            const char *method, const json_t *params,
-                                            struct error *err);
+enum status permission_of_method(const char *state_folder, const struct session *session,
+                                 const char *method, const json_t *params, struct error *err);
 
 /* A part of that: does the policy list all that the request and its session name? */
-MUST_CHECK enum status permission_of_entries(const char *state_folder,
-                                             const struct session *session, const char *method,
-                                             const json_t *params, struct error *err);
+enum status permission_of_entries(const char *state_folder, const struct session *session,
+                                  const char *method, const json_t *params, struct error *err);
 
 /* What a run wants of a node beside faults. */
 enum permission_use {
     USE_SERVE, /* carry load, or take other nodes' power away */
     USE_CHANGE /* be a target, or have its PostgreSQL controlled */
 };
-MUST_CHECK enum status permission_of_run(const char *state_folder, const struct session *session,
-                                         enum permission_use use, struct error *err);
+enum status permission_of_run(const char *state_folder, const struct session *session,
+                              enum permission_use use, struct error *err);
 /*
  * Of one fault that is to act on the node of the context, or (`here` false) that this node carries
  * out on another one.
  */
-MUST_CHECK enum status permission_of_fault(const char *state_folder, const struct fault *fault,
-                                           const struct fault_context *context,
-                                           const json_t *params, int64_t hold_ms, bool here,
-                                           struct error *err);
+enum status permission_of_fault(const char *state_folder, const struct fault *fault,
+                                const struct fault_context *context, const json_t *params,
+                                int64_t hold_ms, bool here, struct error *err);
 
 #endif

@@ -10,7 +10,6 @@
 #define ORDEAL_AGENTS_POLICY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "faults/policy_file.h"
@@ -21,26 +20,25 @@
  * Defaults when there is no file. One that is wrong, or that others than root may write, is
  * STATUS_REFUSED with its place and reason: then nothing is allowed.
  */
-MUST_CHECK enum status policy_load(struct arena *arena, const char *state_folder,
-                                   struct policy *ret_policy, struct error *err);
+enum status policy_load(struct arena *arena, const char *state_folder, struct policy *ret_policy,
+                        struct error *err);
 /* The member `policy` of the result of `hello`. */
 json_t *policy_summary(const char *state_folder);
 /*
  * The rules, one by one; STATUS_REFUSED names the one that forbids it and what to do.
  * `has_key`: the run was started with --production.
  */
-MUST_CHECK enum status policy_allows_run(const struct policy *policy, bool has_key,
-                                         struct error *err);
-MUST_CHECK enum status policy_allows_change(const struct policy *policy, struct error *err);
+enum status policy_allows_run(const struct policy *policy, bool has_key, struct error *err);
+enum status policy_allows_change(const struct policy *policy, struct error *err);
 /* `paths`: what the fault touches, absolute; NULL: nothing. */
-MUST_CHECK enum status policy_allows_fault(const struct policy *policy, const char *fault,
-                                           int64_t hold_ms, const json_t *paths, struct error *err);
+enum status policy_allows_fault(const struct policy *policy, const char *fault, int64_t hold_ms,
+                                const json_t *paths, struct error *err);
 /* `needed`: the entries of a request and of its session (faults/allow_list.h). */
-MUST_CHECK enum status policy_allows_entries(const struct policy *policy, const json_t *needed,
-                                             struct error *err);
+enum status policy_allows_entries(const struct policy *policy, const json_t *needed,
+                                  struct error *err);
 /* Of user loads: a command, and \shell or \setshell in a pgbench script. */
-MUST_CHECK enum status policy_allows_command(const struct policy *policy, const char *const *argv,
-                                             struct error *err);
-MUST_CHECK enum status policy_allows_shell(const struct policy *policy, struct error *err);
+enum status policy_allows_command(const struct policy *policy, const char *const *argv,
+                                  struct error *err);
+enum status policy_allows_shell(const struct policy *policy, struct error *err);
 
 #endif

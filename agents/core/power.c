@@ -2,6 +2,7 @@
 #include "agents/core/power.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/common/needs.h"
@@ -55,7 +56,7 @@ enum status power_check(const struct power *power, struct error *err)
 {
     const char *const *const programs[] = {power->off, power->cut, power->on};
 
-    for (size_t i = 0; i < sizeof programs / sizeof programs[0]; i++)
+    for (size_t i = 0; i < countof(programs); i++)
         if (programs[i] != NULL && strstr(programs[i][0], of_node) == NULL)
             TRY(needs_program(programs[i][0], NULL, err));
     return STATUS_OK;

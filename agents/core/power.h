@@ -23,7 +23,7 @@ struct power power_of_session(const struct session *session);
  */
 bool power_waits(const struct power *power);
 /* STATUS_UNSUPPORTED if one of the programs cannot be started. */
-MUST_CHECK enum status power_check(const struct power *power, struct error *err);
+enum status power_check(const struct power *power, struct error *err);
 /*
  * Run the program for `word` with "{node}" and "{at}" replaced; returns when it has ended, which is
  * when the node is in that state. `argument` is a struct power: this is fault_context.power.

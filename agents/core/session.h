@@ -65,9 +65,9 @@ struct session {
 };
 
 /* Parse and check; STATUS_INVALID names the member. Creates the spool below state_folder. */
-MUST_CHECK enum status session_new(const char *state_folder, const json_t *params,
-                                   struct session **ret_session, struct error *err);
-MUST_CHECK enum status session_check_protocol(int64_t protocol, struct error *err);
+enum status session_new(const char *state_folder, const json_t *params,
+                        struct session **ret_session, struct error *err);
+enum status session_check_protocol(int64_t protocol, struct error *err);
 void session_free(struct session *session);
 /* Connection target for a node of the session as superuser, workload user or replication user. */
 enum session_user { SESSION_SUPERUSER, SESSION_WORKLOAD, SESSION_REPLICATION };

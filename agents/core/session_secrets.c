@@ -2,6 +2,7 @@
 /* The secrets that the programs of a node may print. What cannot be read is skipped. */
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -68,7 +69,7 @@ const char *const *session_secrets(struct arena *arena, const struct session *se
     const char *const files[] = {
         session->database.superuser_password_file, session->database.workload_password_file,
         session->database.replication_password_file, session->ha.api.password_file};
-    size_t file_count = sizeof files / sizeof files[0], count = 0;
+    size_t file_count = countof(files), count = 0;
     const char **secrets = arena_array(arena, file_count + 1, sizeof *secrets);
 
     for (size_t i = 0; i < file_count; i++) {

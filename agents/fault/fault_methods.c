@@ -431,12 +431,11 @@ static enum status fault_undo(const struct method_call *call, json_t **ret_resul
 }
 
 static enum status fault_list_method(const struct method_call *call, json_t **ret_result,
-                                     struct error *err)
+                                     struct error *)
 {
     const struct guardian_link *link = call->agent->guardian;
     json_t *faults = json_array();
 
-    (void) err;
     for (size_t i = 0; i < guardian_link_count(link); i++)
         json_array_append_new(faults, guardian_record_json(guardian_link_record(link, i)));
     *ret_result = json_pack("{s:o, s:s?, s:O?}", "faults", faults, "run",

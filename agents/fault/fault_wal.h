@@ -5,7 +5,7 @@
 #include "faults/context.h"
 
 /* The `save_wal` of a fault's context. */
-MUST_CHECK enum status fault_wal_save(const struct fault_context *context,
-                                      const struct fault_old_wal *wal, struct error *err);
+enum status fault_wal_save(const struct fault_context *context, const struct fault_old_wal *wal,
+                           struct error *err);
 
 #endif

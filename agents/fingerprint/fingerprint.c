@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -64,12 +65,11 @@ enum status fingerprint_ask(struct arena *arena, const char *const *argv, const 
 
 /* --- sections of the agent's own ------------------------------------------------------------- */
 
-static enum status section_boot_id(const struct method_call *call, json_t *fingerprint,
+static enum status section_boot_id(const struct method_call *, json_t *fingerprint,
                                    struct error *err)
 {
     char boot_id[BOOT_ID_SIZE];
 
-    (void) call;
     TRY(clock_boot_id(boot_id, err));
     json_object_set_new(fingerprint, "boot_id", json_string(boot_id));
     return STATUS_OK;
@@ -192,11 +192,11 @@ static enum status take(const struct method_call *call, json_t **ret_result, str
     OWNED_JSON json_t *result = json_object();
     struct kept_fingerprint kept = {0};
 
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
+    for (size_t i = 0; i < countof(sections); i++)
         if ((geteuid() == 0 || !sections[i].needs_root) &&
             sections[i].read(call, result, err) != STATUS_OK)
             return error_context(err, "fingerprint: %s", sections[i].name);
-    for (size_t i = 0; i < sizeof required_keys / sizeof required_keys[0]; i++)
+    for (size_t i = 0; i < countof(required_keys); i++)
         fingerprint_of(result, required_keys[i]);
     if (request->keep)
         TRY(keep(call, result, err));

@@ -39,10 +39,10 @@ json_t *fingerprint_of(json_t *fingerprint, const char *section);
 /* All of a small file without its last line end, NULL when it cannot be read. */
 const char *fingerprint_text(struct arena *arena, const char *path);
 /* Runs a program; "" when it is not installed, when it fails or this kernel has no such thing. */
-MUST_CHECK enum status fingerprint_ask(struct arena *arena, const char *const *argv,
-                                       const char **ret_output, struct error *err);
+enum status fingerprint_ask(struct arena *arena, const char *const *argv, const char **ret_output,
+                            struct error *err);
 /* "ip filter" ...: tables of nft that iptables made and shows. */
-MUST_CHECK enum status fingerprint_iptables_tables(struct arena *arena, json_t **ret_tables,
-                                                   struct error *err);
+enum status fingerprint_iptables_tables(struct arena *arena, json_t **ret_tables,
+                                        struct error *err);
 
 #endif

@@ -6,6 +6,7 @@
  */
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -62,7 +63,7 @@ static void look_frozen(const struct walk *walk, const char *path)
     } files[] = {{"freezer.self_freezing", "freezer.state", "THAWED"},
                  {"cgroup.freeze", "cgroup.freeze", "0"}};
 
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++) {
+    for (size_t i = 0; i < countof(files); i++) {
         const char *value =
             fingerprint_text(walk->arena, arena_printf(walk->arena, "%s/%s", path, files[i].look));
         if (value != NULL && strcmp(value, "1") == 0)
@@ -158,9 +159,9 @@ static void add_limits(const struct walk *walk, const char *group)
         "blkio.throttle.read_iops_device", "blkio.throttle.write_iops_device", "io.max"};
 
     look_frozen(walk, group);
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+    for (size_t i = 0; i < countof(files); i++)
         add_limit(walk, group, files[i]);
-    for (size_t i = 0; i < sizeof by_device / sizeof by_device[0]; i++)
+    for (size_t i = 0; i < countof(by_device); i++)
         add_devices(walk, group, by_device[i]);
 }
 
@@ -214,8 +215,7 @@ static const char *group_in_lab(struct arena *arena, const struct session *sessi
     return strncmp(group, own_prefix, sizeof own_prefix - 1) == 0 ? group : NULL;
 }
 
-enum status fingerprint_cgroups(const struct method_call *call, json_t *fingerprint,
-                                struct error *err)
+enum status fingerprint_cgroups(const struct method_call *call, json_t *fingerprint, struct error *)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
@@ -229,7 +229,6 @@ enum status fingerprint_cgroups(const struct method_call *call, json_t *fingerpr
                         .limits = fingerprint_of(fingerprint, "cgroup_limits"),
                         .io = fingerprint_of(fingerprint, "cgroup_io")};
 
-    (void) err;
     find_roots(&walk);
     for (size_t i = 0; i < walk.count; i++) {
         walk_hierarchy(&walk, walk.roots[i], of_node);

@@ -4,6 +4,7 @@
  * furniture, elsewhere what begins with "ordeal" or has ".ordeal-" in it.
  */
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -45,9 +46,8 @@ static bool is_ours(const struct session *session, const char *name)
     return !is_password_file(session, name) && !ends_with(name, "-postgres.log");
 }
 
-static bool is_state_residue(const struct session *session, const char *name)
+static bool is_state_residue(const struct session *, const char *name)
 {
-    (void) session;
     return !text_is_one_of(name, furniture);
 }
 
@@ -87,15 +87,13 @@ static void add_database_folders(struct arena *arena, const struct session *sess
     }
 }
 
-enum status fingerprint_files(const struct method_call *call, json_t *fingerprint,
-                              struct error *err)
+enum status fingerprint_files(const struct method_call *call, json_t *fingerprint, struct error *)
 {
     static const char *const shared[] = {"/tmp", "/var/tmp", "/run", "/dev/shm"};
     OWNED_ARENA struct arena *arena = arena_new();
     const struct session *session = call->session;
     json_t *files = fingerprint_of(fingerprint, "files");
 
-    (void) err;
     add_folder(arena, session, call->state_folder, is_state_residue, files);
     if (session == NULL)
         return STATUS_OK;
@@ -104,7 +102,7 @@ enum status fingerprint_files(const struct method_call *call, json_t *fingerprin
     /* A power agent, or an ordinary user's, may share its machine with other agents and labs. */
     if (session->power_on != NULL || geteuid() != 0)
         return STATUS_OK;
-    for (size_t i = 0; i < sizeof shared / sizeof shared[0]; i++)
+    for (size_t i = 0; i < countof(shared); i++)
         add_folder(arena, session, shared[i], is_ours, files);
     return STATUS_OK;
 }

@@ -3,6 +3,7 @@
  * Rules of iptables, of both kinds: those that live in nft, and those of the old tables, which nft
  * does not show. A built-in chain that accepts is how the kernel begins: it is no item.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/fingerprint/fingerprint.h"
@@ -69,15 +70,13 @@ static enum status add_rules(const struct program *program, json_t *fingerprint,
     return STATUS_OK;
 }
 
-enum status fingerprint_iptables(const struct method_call *call, json_t *fingerprint,
-                                 struct error *err)
+enum status fingerprint_iptables(const struct method_call *, json_t *fingerprint, struct error *err)
 {
-    (void) call;
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+    for (size_t i = 0; i < countof(kinds); i++)
         TRY(add_rules(&kinds[i], fingerprint, err));
     if (json_object_get(fingerprint, "iptables") != NULL)
         return STATUS_OK;
-    for (size_t i = 0; i < sizeof plain / sizeof plain[0]; i++)
+    for (size_t i = 0; i < countof(plain); i++)
         TRY(add_rules(&plain[i], fingerprint, err));
     return STATUS_OK;
 }
@@ -86,7 +85,7 @@ enum status fingerprint_iptables_tables(struct arena *arena, json_t **ret_tables
 {
     OWNED_JSON json_t *tables = json_object();
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         const char *output = NULL;
 
         if (kinds[i].family != NULL)

@@ -61,14 +61,12 @@ static void add_items(struct arena *arena, const struct node_manager *manager, j
     }
 }
 
-enum status fingerprint_manager(const struct method_call *call, json_t *fingerprint,
-                                struct error *err)
+enum status fingerprint_manager(const struct method_call *call, json_t *fingerprint, struct error *)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *config = NULL;
     struct error why = {0};
 
-    (void) err;
     EACH_MANAGER (writer) /* also one that the topology does not name */
         if (writer->file_header != NULL)
             mark_generated_lines(arena, writer, json_object_get(fingerprint, "file_settings"));

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Mounts, the loop devices below them, and swap areas. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/fingerprint/fingerprint.h"
@@ -50,7 +51,7 @@ static bool is_fleeting(const struct mount_entry *mount)
 {
     static const char *const below[] = {"/run/user/", "/run/credentials/", "/run/netns/"};
 
-    for (size_t i = 0; i < sizeof below / sizeof below[0]; i++)
+    for (size_t i = 0; i < countof(below); i++)
         if (strncmp(mount->point, below[i], strlen(below[i])) == 0)
             return true;
     return strcmp(mount->type, "nsfs") == 0;
@@ -124,16 +125,13 @@ enum status fingerprint_mounts(const struct method_call *call, json_t *fingerpri
  * Negative priorities are the kernel's own, and it renumbers them. The swap of a lab comes and goes
  * with that lab, which need not be the lab of this node.
  */
-enum status fingerprint_swaps(const struct method_call *call, json_t *fingerprint,
-                              struct error *err)
+enum status fingerprint_swaps(const struct method_call *, json_t *fingerprint, struct error *)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     json_t *swaps = fingerprint_of(fingerprint, "swaps");
     struct swap_area *areas = NULL;
     size_t count = swaps_read(arena, &areas);
 
-    (void) call;
-    (void) err;
     for (size_t i = 0; i < count; i++)
         if (!path_is_within(areas[i].path, "/var/lib/ordeal/labs"))
             fingerprint_add(swaps, areas[i].path,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Packet filter and queueing disciplines, as the system's own programs show them. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/fingerprint/fingerprint.h"
@@ -37,9 +38,9 @@ static void drop_volatile(json_t *value)
     size_t index;
 
     if (json_is_object(value)) {
-        for (size_t i = 0; i < sizeof ages / sizeof ages[0]; i++)
+        for (size_t i = 0; i < countof(ages); i++)
             json_object_del(value, ages[i]);
-        for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++)
+        for (size_t i = 0; i < countof(counts); i++)
             if (json_is_integer(json_object_get(value, counts[i])))
                 json_object_set_new(value, counts[i], json_integer(0));
         json_object_foreach(value, name, member) drop_volatile(member);
@@ -108,14 +109,13 @@ static bool is_in_own_table(json_t *object)
 
 /* The sets of others can be huge, and change by themselves (bans, services): --terse omits the
  * elements. */
-enum status fingerprint_nft(const struct method_call *call, json_t *fingerprint, struct error *err)
+enum status fingerprint_nft(const struct method_call *, json_t *fingerprint, struct error *err)
 {
     const char *const argv[] = {"nft", "-j", "--terse", "list", "ruleset", NULL};
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *ruleset = NULL, *of_iptables = NULL;
     enum status status = ask_json(argv, &ruleset, err);
 
-    (void) call;
     if (status == STATUS_OK)
         status = fingerprint_iptables_tables(arena, &of_iptables, err);
     if (status != STATUS_OK || ruleset == NULL)
@@ -147,14 +147,13 @@ static const char *place_of(struct arena *arena, const json_t *qdisc)
     return arena_printf(arena, "parent %s", json_text(qdisc, "parent", "?"));
 }
 
-enum status fingerprint_tc(const struct method_call *call, json_t *fingerprint, struct error *err)
+enum status fingerprint_tc(const struct method_call *, json_t *fingerprint, struct error *err)
 {
     const char *const argv[] = {"tc", "-j", "qdisc", "show", NULL};
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *qdiscs = NULL;
     enum status status = ask_json(argv, &qdiscs, err);
 
-    (void) call;
     if (status != STATUS_OK || qdiscs == NULL)
         return status;
     json_t *section = fingerprint_of(fingerprint, "tc");

@@ -175,12 +175,11 @@ static enum status ask_server(const struct method_call *call, json_t *fingerprin
 }
 
 enum status fingerprint_postgres(const struct method_call *call, json_t *fingerprint,
-                                 struct error *err)
+                                 struct error *)
 {
     OWNED_JSON json_t *known = json_object();
     struct error why = {0};
 
-    (void) err;
     if (call->session == NULL || !call->session->is_database)
         return STATUS_OK;
     enum status status = ask_server(call, known, &why);

@@ -4,6 +4,7 @@
  * and go bring theirs along, so only settings that are there both times are compared.
  */
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -46,7 +47,7 @@ static const char *const left_out[] = {
 
 static bool is_left_out(const char *name)
 {
-    for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
+    for (size_t i = 0; i < countof(left_out); i++)
         if (fnmatch(left_out[i], name, 0) == 0)
             return true;
     return false;
@@ -80,17 +81,14 @@ static void read_folder(struct arena *arena, const char *path, int depth, json_t
             read_entry(arena, arena_printf(arena, "%s/%s", path, entry->d_name), depth, values);
 }
 
-enum status fingerprint_sysctls(const struct method_call *call, json_t *fingerprint,
-                                struct error *err)
+enum status fingerprint_sysctls(const struct method_call *, json_t *fingerprint, struct error *)
 {
     static const char *const roots[] = {"vm",       "kernel",   "fs",           "net/core",
                                         "net/ipv4", "net/ipv6", "net/netfilter"};
     OWNED_ARENA struct arena *arena = arena_new();
     json_t *values = fingerprint_of(fingerprint, "sysctls");
 
-    (void) call;
-    (void) err;
-    for (size_t i = 0; i < sizeof roots / sizeof roots[0]; i++)
+    for (size_t i = 0; i < countof(roots); i++)
         read_folder(arena, arena_printf(arena, "%s%s", proc_sys, roots[i]), 0, values);
     return STATUS_OK;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -97,13 +98,11 @@ static void drop(struct guardian *guardian, struct client *client)
     }
 }
 
-static void accept_client(struct guardian *guardian, void *object, short events)
+static void accept_client(struct guardian *guardian, void *, short)
 {
     struct client *client = guardian->clients;
     int fd = accept4(guardian->listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-    (void) object;
-    (void) events;
     if (fd < 0)
         return;
     while (client < guardian->clients + CLIENTS_MAX && client->fd >= 0)
@@ -458,10 +457,8 @@ static void request_give_up(struct guardian *guardian, struct client *client,
     request_undo_all(guardian, client, request);
 }
 
-static void request_list(struct guardian *guardian, struct client *client,
-                         const struct request *request)
+static void request_list(struct guardian *guardian, struct client *client, const struct request *)
 {
-    (void) request;
     for (int i = 0; i < RECORDS_MAX; i++)
         if (guardian->records[i].state != RECORD_FREE)
             answer_record(client, &guardian->records[i]);
@@ -491,7 +488,7 @@ static const struct {
     {"give-up", 2, false, request_give_up},
 };
 
-enum { REQUEST_COUNT = sizeof requests / sizeof requests[0] };
+enum { REQUEST_COUNT = countof(requests) };
 
 /* Split a copy of the line; the number of words, WORDS_MAX + 1 when there are more. */
 static int split(char *line, struct request *request)

@@ -8,7 +8,7 @@
 
 #include "agents/guardian/guardian.h"
 
-MUST_CHECK enum status clients_listen(struct guardian *guardian, struct error *err);
+enum status clients_listen(struct guardian *guardian, struct error *err);
 void clients_watch(struct guardian *guardian, struct watches *watches);
 /* Something about the record changed: tell those that watch, answer those that wait. */
 void clients_changed(struct guardian *guardian, const struct record *record);

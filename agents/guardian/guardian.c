@@ -114,12 +114,10 @@ void watch_due(struct watches *watches, int64_t due_ns)
         watches->due_ns = due_ns;
 }
 
-static void on_signal(struct guardian *g, void *object, short events)
+static void on_signal(struct guardian *g, void *, short)
 {
     struct signalfd_siginfo info;
 
-    (void) object;
-    (void) events;
     if (read(g->signal_fd, &info, sizeof info) != (ssize_t) sizeof info || g->stopping)
         return;
     say("received signal %u: stopping the agent and undoing all open faults", info.ssi_signo);

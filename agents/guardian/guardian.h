@@ -15,7 +15,6 @@
 #define ORDEAL_AGENTS_GUARDIAN_GUARDIAN_H
 
 #include <poll.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

@@ -48,8 +48,8 @@ bool journal_uid_valid(const char *uid);
 /* Write the line with its end into `text` (JOURNAL_LINE_MAX bytes) and return its length. */
 size_t journal_format(const struct journal_line *line, char *text);
 /* One line without its end. STATUS_INVALID says what is wrong with it. */
-MUST_CHECK enum status journal_parse(const char *text, size_t length, struct journal_line *ret_line,
-                                     struct error *err);
+enum status journal_parse(const char *text, size_t length, struct journal_line *ret_line,
+                          struct error *err);
 
 struct journal_damage {
     size_t lines;      /* that were skipped */
@@ -57,9 +57,7 @@ struct journal_damage {
 };
 
 /* Call `each` for every good line from the start of the file. */
-MUST_CHECK enum status journal_read(int fd,
-                                    void (*each)(void *argument, const struct journal_line *line),
-                                    void *argument, struct journal_damage *ret_damage,
-                                    struct error *err);
+enum status journal_read(int fd, void (*each)(void *argument, const struct journal_line *line),
+                         void *argument, struct journal_damage *ret_damage, struct error *err);
 
 #endif

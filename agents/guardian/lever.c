@@ -79,10 +79,8 @@ static void take_events(struct guardian *guardian)
         }
 }
 
-static void on_events(struct guardian *guardian, void *object, short events)
+static void on_events(struct guardian *guardian, void *, short)
 {
-    (void) object;
-    (void) events;
     take_events(guardian);
 }
 

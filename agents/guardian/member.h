@@ -8,7 +8,6 @@
 #ifndef ORDEAL_AGENTS_GUARDIAN_MEMBER_H
 #define ORDEAL_AGENTS_GUARDIAN_MEMBER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

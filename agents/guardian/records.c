@@ -415,11 +415,10 @@ size_t records_count(const struct guardian *guardian)
 
 /* --- the loop -------------------------------------------------------------------------------- */
 
-static void on_injector_dead(struct guardian *guardian, void *object, short events)
+static void on_injector_dead(struct guardian *guardian, void *object, short)
 {
     struct record *record = object;
 
-    (void) events;
     close(record->injector);
     record->injector = -1;
     undo_start(guardian, record);

@@ -22,10 +22,10 @@ bool record_of_run(const struct record *record, const char *run);
 bool record_has_failed(const struct record *record);
 
 /* Take over what the journal says is open, from before this guardian. */
-MUST_CHECK enum status records_replay(struct guardian *guardian, struct error *err);
+enum status records_replay(struct guardian *guardian, struct error *err);
 /* `injector` is a pidfd that the record takes over. */
-MUST_CHECK enum status records_open(struct guardian *guardian, const char *uid, int64_t lease_ms,
-                                    const char *text, int injector, struct error *err);
+enum status records_open(struct guardian *guardian, const char *uid, int64_t lease_ms,
+                         const char *text, int injector, struct error *err);
 void record_injected(struct guardian *guardian, struct record *record);
 void record_renew(struct guardian *guardian, struct record *record, int64_t lease_ms);
 void record_close(struct guardian *guardian, struct record *record, const char *effect);

@@ -13,7 +13,7 @@
 
 enum { BACKOFF_FIRST_MS = 100, BACKOFF_MAX_MS = 5000, STEADY_MS = 10000, STOP_MS = 5000 };
 
-static _Noreturn void run_agent(const struct guardian *guardian)
+[[noreturn]] static void run_agent(const struct guardian *guardian)
 {
     static char agent_word[] = "--agent";
     char **arguments = guardian->options.agent_arguments;
@@ -47,12 +47,10 @@ static void start_agent(struct guardian *guardian)
     guardian->agent_retry_ns = deadline_in_ms(BACKOFF_MAX_MS);
 }
 
-static void on_agent_dead(struct guardian *guardian, void *object, short events)
+static void on_agent_dead(struct guardian *guardian, void *, short)
 {
     int64_t ran_ns = clock_boot_ns() - guardian->agent_started_ns;
 
-    (void) object;
-    (void) events;
     int status = reap_child(&guardian->agent);
     if (WIFSIGNALED(status))
         say("the agent was terminated by signal %d", WTERMSIG(status));

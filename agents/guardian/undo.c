@@ -15,7 +15,7 @@
 
 enum { RETRY_FIRST_MS = 250, RETRY_MAX_MS = 10000, DOUBLINGS_MAX = 6, PIPE_DEFAULT = 65536 };
 
-static _Noreturn void run_helper(const struct guardian *guardian, int input, int output)
+[[noreturn]] static void run_helper(const struct guardian *guardian, int input, int output)
 {
     static char undo_word[] = "--undo";
     char *argv[] = {guardian->options.ordeald, undo_word, NULL};
@@ -126,12 +126,11 @@ static void take_last_line(struct record *record)
             *c = ' ';
 }
 
-static void on_helper_dead(struct guardian *guardian, void *object, short events)
+static void on_helper_dead(struct guardian *guardian, void *object, short)
 {
     struct record *record = object;
     char reason[REASON_SIZE];
 
-    (void) events;
     take_last_line(record);
     int status = reap_child(&record->helper);
     if (WIFEXITED(status) && WEXITSTATUS(status) == 0) {
@@ -150,16 +149,14 @@ static void on_helper_dead(struct guardian *guardian, void *object, short events
     undo_failed(guardian, record, reason);
 }
 
-void undo_watch(struct guardian *guardian, struct record *record, struct watches *watches)
+void undo_watch(struct guardian *, struct record *record, struct watches *watches)
 {
-    (void) guardian;
     watch(watches, record->helper.pidfd, POLLIN, on_helper_dead, record);
     watch_due(watches, record->helper_deadline_ns);
 }
 
-void undo_tick(struct guardian *guardian, struct record *record, int64_t now_ns)
+void undo_tick(struct guardian *, struct record *record, int64_t now_ns)
 {
-    (void) guardian;
     if (now_ns < record->helper_deadline_ns)
         return;
     say("fault %s (%s): the undo helper timed out; killing it", record->uid, record->fault);

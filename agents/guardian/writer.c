@@ -42,7 +42,7 @@ static int append(int fd, const char *text, size_t length)
     return 0;
 }
 
-static _Noreturn void write_for_ever(int channel, int journal)
+[[noreturn]] static void write_for_ever(int channel, int journal)
 {
     static char line[JOURNAL_LINE_MAX];
 
@@ -132,11 +132,10 @@ static void replace_writer(struct guardian *guardian)
     abort(); /* without a journal nothing can be promised; the next guardian undoes */
 }
 
-static void on_writer(struct guardian *guardian, void *object, short events)
+static void on_writer(struct guardian *guardian, void *, short events)
 {
     int errnum;
 
-    (void) object;
     if ((events & POLLOUT) != 0)
         send_pending(guardian);
     if ((events & ~POLLOUT) == 0)

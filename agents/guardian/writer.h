@@ -10,7 +10,7 @@
 
 #include "agents/guardian/guardian.h"
 
-MUST_CHECK enum status writer_start(struct guardian *guardian, struct error *err);
+enum status writer_start(struct guardian *guardian, struct error *err);
 /* Queue a line; records_written() is called once it is durable or has failed. */
 void writer_append(struct guardian *guardian, const struct journal_line *line);
 void writer_watch(struct guardian *guardian, struct watches *watches);

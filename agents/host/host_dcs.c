@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Where a DCS member on this host keeps its data: by its open files, however it is configured. */
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <sys/stat.h>
 
 #include "agents/host/host_facts.h"
@@ -51,7 +52,7 @@ json_t *host_dcs_facts(const struct mount_entry *mounts, size_t count)
     OWNED_ARENA struct arena *arena = arena_new();
     struct search search = {.arena = arena, .mounts = mounts, .count = count};
 
-    for (size_t i = 0; search.shared_mount == NULL && i < sizeof stores / sizeof stores[0]; i++) {
+    for (size_t i = 0; search.shared_mount == NULL && i < countof(stores); i++) {
         struct daemon_processes found = {0};
 
         if (daemon_find(arena, stores[i].program, &found, NULL) != STATUS_OK)

@@ -6,6 +6,7 @@
 #include <fnmatch.h>
 #include <limits.h>
 #include <linux/nvme_ioctl.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/host/host_facts.h"
@@ -169,7 +170,7 @@ static bool is_error_or_reset(const char *message)
         "* error, dev nvme*, sector * op 0x[012]:*",
     };
 
-    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
+    for (size_t i = 0; i < countof(patterns); i++)
         if (fnmatch(patterns[i], message, 0) == 0)
             return true;
     return false;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* node.facts and node.connections: what this host is like, and what its daemons talk to. */
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/utsname.h>
 
@@ -142,7 +143,7 @@ static enum status node_connections(const struct method_call *call, json_t **ret
         sockets.listens[socket->local_port] |= socket->listening;
     *ret_result = json_pack("{s:o}", "all", describe(&sockets, NULL));
     add_daemon(&sockets, "manager", call->session->ha.process, *ret_result);
-    for (size_t i = 0; i < sizeof relays / sizeof relays[0]; i++)
+    for (size_t i = 0; i < countof(relays); i++)
         add_daemon(&sockets, relays[i], relays[i], *ret_result);
     return STATUS_OK;
 }

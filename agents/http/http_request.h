@@ -22,10 +22,10 @@ struct http_request {
 };
 
 /* The texts stay those of `json`. */
-MUST_CHECK enum status http_request_read(const json_t *json, struct http_request *ret_request,
-                                         struct error *err);
+enum status http_request_read(const json_t *json, struct http_request *ret_request,
+                              struct error *err);
 /* Any HTTP status is STATUS_OK. */
-MUST_CHECK enum status http_request_send(const struct http_request *request,
-                                         struct http_answer *answer, struct error *err);
+enum status http_request_send(const struct http_request *request, struct http_answer *answer,
+                              struct error *err);
 
 #endif

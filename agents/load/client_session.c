@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -367,7 +368,7 @@ static void set_socket(int fd)
         {IPPROTO_TCP, TCP_USER_TIMEOUT, SILENT_HOST_MS},
     };
 
-    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+    for (size_t i = 0; i < countof(options); i++)
         setsockopt(fd, options[i].level, options[i].option, &options[i].value, sizeof(int));
 }
 

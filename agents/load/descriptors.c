@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/load/descriptors.h"
 
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "lib/base/owned.h"

@@ -15,8 +15,8 @@
 #include "lib/base/owned.h"
 #include "lib/os/process.h"
 
-_Static_assert(LEDGER_STEP_SIZE % 4096 == 0 && sizeof(struct ledger_record) == 72,
-               "steps are whole pages of whole records");
+static_assert(LEDGER_STEP_SIZE % 4096 == 0 && sizeof(struct ledger_record) == 72,
+              "steps are whole pages of whole records");
 
 enum { AHEAD_SIZE = 2 * LEDGER_STEP_SIZE, FIRST_SIZE = AHEAD_SIZE + LEDGER_STEP_SIZE };
 

@@ -24,10 +24,10 @@ struct ledger_writer;
 
 /* A file that must not exist yet. Forks the flusher: call it before there are sockets to inherit.
  */
-MUST_CHECK enum status ledger_writer_open(const char *path, const struct ledger_header *header,
-                                          struct ledger_writer **ret_writer, struct error *err);
+enum status ledger_writer_open(const char *path, const struct ledger_header *header,
+                               struct ledger_writer **ret_writer, struct error *err);
 /* Seal and store a record; false, and nothing is stored, when the file has no room left. */
-MUST_CHECK bool ledger_append(struct ledger_writer *writer, struct ledger_record record);
+[[nodiscard]] bool ledger_append(struct ledger_writer *writer, struct ledger_record record);
 /* Position behind the last record. */
 uint64_t ledger_writer_position(const struct ledger_writer *writer);
 /* Is all before the position on the disk? */
@@ -44,7 +44,7 @@ int ledger_writer_failed(const struct ledger_writer *writer);
  * Everything durable, the room behind the last record given back, the flusher gone. STATUS_SYSTEM
  * when the end of the file is not known to be on the disk. Frees the writer in any case.
  */
-MUST_CHECK enum status ledger_writer_close(struct ledger_writer *writer, int64_t deadline_ns,
-                                           struct error *err);
+enum status ledger_writer_close(struct ledger_writer *writer, int64_t deadline_ns,
+                                struct error *err);
 
 #endif

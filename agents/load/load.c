@@ -283,7 +283,7 @@ static void finish_if_over(struct load *load)
     on_end();
 }
 
-static void on_worker_ended(void *argument, short events)
+static void on_worker_ended(void *argument, short)
 {
     struct load_process *process = argument;
     struct load *load = process->load;
@@ -291,7 +291,6 @@ static void on_worker_ended(void *argument, short events)
     const struct load_counters *counters = &load->shared->workers[process->order.index];
     int wait_status = 0;
 
-    (void) events;
     loop_remove(agent_loop(load->agent), process->watch);
     if (process_reap(&process->process, deadline_in_ms(0), &wait_status, NULL) != STATUS_OK)
         process_kill(&process->process);

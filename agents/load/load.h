@@ -17,13 +17,13 @@ struct load;
  * Start the workers. `on_end()` is called when the last one has ended after load_stop() or
  * load_orphan(), with the load already freed.
  */
-MUST_CHECK enum status load_start(struct agent *agent, const struct session *session,
-                                  const struct load_start_request *request, void (*on_end)(void),
-                                  struct load **ret_load, struct error *err);
+enum status load_start(struct agent *agent, const struct session *session,
+                       const struct load_start_request *request, void (*on_end)(void),
+                       struct load **ret_load, struct error *err);
 /* Names of the ledgers in the spool: a new array of strings. */
 json_t *load_files(const struct load *load);
 /* Open the endpoint on a node, or close it (host NULL). Existing connections stay. */
-MUST_CHECK enum status load_route(struct load *load, const char *host, struct error *err);
+enum status load_route(struct load *load, const char *host, struct error *err);
 /* End in order: load.ended follows. */
 void load_stop(struct load *load);
 /* The session is over: end soon, and tell nobody. */

@@ -28,9 +28,8 @@ static void on_end(void)
     current = NULL;
 }
 
-static void on_session_end(void *argument)
+static void on_session_end(void *)
 {
-    (void) argument;
     in_session = false;
     routed[0] = '\0';
     if (current != NULL)
@@ -110,9 +109,8 @@ static void end_leftover(const struct method_call *call)
     loop_at(agent_loop(call->agent), clock_boot_ns(), tell_leftover, leftover);
 }
 
-static enum status stop(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status stop(const struct method_call *call, json_t **ret_result, struct error *)
 {
-    (void) err;
     if (current != NULL && !load_is_orphan(current))
         load_stop(current);
     else
@@ -238,10 +236,8 @@ static enum status find_pool(const struct method_call *call, json_t **ret_result
     return STATUS_OK;
 }
 
-static enum status yield(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status yield(const struct method_call *, json_t **ret_result, struct error *)
 {
-    (void) call;
-    (void) err;
     if (current != NULL)
         load_yield(current);
     *ret_result = json_object();

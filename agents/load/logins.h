@@ -6,7 +6,6 @@
 #ifndef ORDEAL_AGENTS_LOAD_LOGINS_H
 #define ORDEAL_AGENTS_LOAD_LOGINS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -85,12 +85,11 @@ struct load_plan {
  * Fill the rest of a plan whose run, client_node, nodes, endpoint and managed are set. Ledgers
  * go into the folder `spool`; numbers of workers go on behind the files that are there.
  */
-MUST_CHECK enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
-                                      const struct load_start_request *request, const char *spool,
-                                      struct error *err);
+enum status load_plan_fill(struct load_plan *plan, struct arena *arena,
+                           const struct load_start_request *request, const char *spool,
+                           struct error *err);
 /* Make `target` the endpoint. Call it after the last node is set, before load_plan_fill(). */
-MUST_CHECK enum status load_plan_address(struct load_plan *plan, struct pg_target target,
-                                         struct error *err);
+enum status load_plan_address(struct load_plan *plan, struct pg_target target, struct error *err);
 /* Index of a node by name, or -1. */
 int load_plan_node(const struct load_plan *plan, const char *name);
 /* Number of the last ledger of this node in the spool, 0 when there is none. */

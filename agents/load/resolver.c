@@ -12,7 +12,7 @@
 
 enum { STACK_SIZE = 512 * 1024 };
 
-_Static_assert(sizeof(struct resolver_answer) <= PIPE_BUF, "an answer is written atomically");
+static_assert(sizeof(struct resolver_answer) <= PIPE_BUF, "an answer is written atomically");
 
 struct lookup {
     const char *host;

@@ -6,7 +6,6 @@
 #ifndef ORDEAL_AGENTS_LOAD_RESOLVER_H
 #define ORDEAL_AGENTS_LOAD_RESOLVER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -34,7 +33,7 @@ struct resolver_answer {
     struct resolver_addresses addresses;
 };
 
-MUST_CHECK enum status resolver_open(struct resolver *resolver, struct error *err);
+enum status resolver_open(struct resolver *resolver, struct error *err);
 /* False for a numeric address and for the directory of a Unix socket. */
 bool resolver_is_needed(const char *host);
 /* `host` must outlive the lookup. False when no further lookup can be started. */

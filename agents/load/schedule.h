@@ -12,7 +12,6 @@
 #ifndef ORDEAL_AGENTS_LOAD_SCHEDULE_H
 #define ORDEAL_AGENTS_LOAD_SCHEDULE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -11,7 +11,6 @@
 #define ORDEAL_AGENTS_LOAD_STATEMENT_H
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -24,7 +24,6 @@
 #ifndef ORDEAL_AGENTS_LOAD_WARM_H
 #define ORDEAL_AGENTS_LOAD_WARM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -360,8 +360,7 @@ static enum status work(struct worker *worker, int control, struct error *err)
         status = reserve_tokens(worker, err);
     if (status != STATUS_OK) {
         worker->broken = true;
-        enum status ignored = close_ledger(worker, NULL);
-        (void) ignored;
+        (void) close_ledger(worker, NULL);
         return status;
     }
     start_clients(worker);

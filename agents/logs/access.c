@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/core/policy.h"
@@ -26,7 +27,7 @@ enum status log_access_init(struct arena *arena, const struct session *session,
                                  database->superuser_password_file,
                                  database->workload_password_file,
                                  database->replication_password_file};
-    size_t fixed_count = sizeof fixed / sizeof fixed[0], protected_count = 0, count = 0;
+    size_t fixed_count = countof(fixed), protected_count = 0, count = 0;
     struct policy policy;
 
     TRY(policy_load(arena, state_folder, &policy, err));
@@ -52,10 +53,10 @@ bool log_is_named_like_one(const char *path)
     static const char *const folders[] = {"/log/", "/logs/", "/pg_log/"};
     const char *name = strrchr(path, '/');
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (name != NULL && fnmatch(names[i], name, 0) == 0)
             return true;
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+    for (size_t i = 0; i < countof(folders); i++)
         if (strstr(path, folders[i]) != NULL)
             return true;
     return false;

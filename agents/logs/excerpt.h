@@ -23,10 +23,10 @@ struct excerpt {
 };
 
 #define EXCERPT                                                                                    \
-    {                                                                                              \
-        .head = BUFFER(EXCERPT_MAX_BYTES), .tail = BUFFER(EXCERPT_MAX_BYTES),                      \
-        .pending = BUFFER(EXCERPT_MAX_BYTES), .middle.text = BUFFER(EXCERPT_MAX_BYTES)             \
-    }
+    {.head = BUFFER(EXCERPT_MAX_BYTES),                                                            \
+     .tail = BUFFER(EXCERPT_MAX_BYTES),                                                            \
+     .pending = BUFFER(EXCERPT_MAX_BYTES),                                                         \
+     .middle.text = BUFFER(EXCERPT_MAX_BYTES)}
 #define OWNED_EXCERPT __attribute__((cleanup(excerpt_done)))
 
 /* `length` is at most EXCERPT_PART_BYTES. */

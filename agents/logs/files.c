@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <glob.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -235,7 +236,7 @@ static bool is_compressed(const char *path)
 {
     static const char *const names[] = {"*.gz", "*.xz", "*.bz2", "*.zst", "*.lz4"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (fnmatch(names[i], path, 0) == 0)
             return true;
     return false;

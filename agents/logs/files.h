@@ -34,8 +34,7 @@ struct log_reader {
 /* Adds the present positions to `mark`, which has "wall_ns", and "files" of sources.h. */
 void log_files_mark(const struct log_reader *reader, json_t *mark);
 /* Passes on what is new since `mark`, and advances that. Fails when no file can be read. */
-MUST_CHECK enum status log_files_read(const struct log_reader *reader, json_t *mark,
-                                      struct error *err);
+enum status log_files_read(const struct log_reader *reader, json_t *mark, struct error *err);
 /* A reader's `take` that adds to an excerpt. */
 void log_part_to_excerpt(void *excerpt, struct log_part part);
 /* The same for a part whose bytes are at `offset` of `part.fd`. */

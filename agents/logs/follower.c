@@ -183,11 +183,10 @@ struct child {
 
 static struct child *current;
 
-static void reap(void *argument, short events)
+static void reap(void *argument, short)
 {
     struct child *child = argument;
 
-    (void) events;
     loop_remove(child->loop, child->watch);
     process_kill(&child->process);
     if (current == child)

@@ -6,7 +6,7 @@
 #include "agents/logs/excerpt.h"
 
 /* `match` is an argument of journalctl: "--unit=postgresql", "_TRANSPORT=kernel". */
-MUST_CHECK enum status journald_read(const char *match, int64_t since_wall_ns, int64_t deadline_ns,
-                                     struct excerpt *excerpt, struct error *err);
+enum status journald_read(const char *match, int64_t since_wall_ns, int64_t deadline_ns,
+                          struct excerpt *excerpt, struct error *err);
 
 #endif

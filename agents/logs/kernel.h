@@ -9,8 +9,7 @@
 
 /* The newest record, {"sequence", "us"}; NULL when there is none to be read. */
 json_t *kernel_log_mark(void);
-MUST_CHECK enum status kernel_log_read(const json_t *mark, int64_t since_wall_ns,
-                                       int64_t deadline_ns, struct excerpt *excerpt,
-                                       struct error *err);
+enum status kernel_log_read(const json_t *mark, int64_t since_wall_ns, int64_t deadline_ns,
+                            struct excerpt *excerpt, struct error *err);
 
 #endif

@@ -72,7 +72,7 @@ static void before_mark(const struct method_call *call)
         log_follower_start(call->agent);
 }
 
-static enum status logs_mark(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status logs_mark(const struct method_call *call, json_t **, struct error *err)
 {
     const struct logs_mark_request *request = call->request;
     OWNED_ARENA struct arena *arena = arena_new();
@@ -80,7 +80,6 @@ static enum status logs_mark(const struct method_call *call, json_t **ret_result
     struct log_access access;
     struct log log;
 
-    (void) ret_result;
     TRY(find_log(arena, call->session, request->source, &log, err));
     if (log.of_kernel) {
         json_object_set_new(mark, "record", kernel_log_mark());

@@ -7,6 +7,7 @@
 #include "agents/logs/middle.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <time.h>
 
@@ -23,7 +24,7 @@ static size_t kind_of(const char *text)
     const char *end = text + strcspn(text, "'");
     uint32_t hash = 0x811C9DC5;
 
-    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
+    for (size_t i = 0; i < countof(labels); i++) {
         const char *label = strstr(text, labels[i]);
 
         if (label != NULL && label < end)

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -37,7 +38,7 @@ static const char *find_date(const char *name)
     for (; *name != '\0'; name++) {
         if (strspn(name, "0123456789") >= YEAR_DIGITS)
             return name;
-        for (size_t i = 0; i < sizeof days / sizeof days[0]; i++)
+        for (size_t i = 0; i < countof(days); i++)
             if (strncmp(name, days[i], strlen(days[i])) == 0)
                 return name;
     }

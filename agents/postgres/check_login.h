@@ -9,6 +9,6 @@
 #include "lib/base/error.h"
 
 /* Reads a JSON array of logins, and writes one with null or an error for each. */
-MUST_CHECK enum status check_logins(FILE *input, FILE *output, struct error *err);
+enum status check_logins(FILE *input, FILE *output, struct error *err);
 
 #endif

@@ -15,7 +15,7 @@ void kept_session_request(const struct session *session);
 void kept_session_start(const struct session *session, const char *query);
 void kept_session_stop(void);
 /* In a job: the result of the query, run after this call. STATUS_NOT_FOUND: there is no session. */
-MUST_CHECK enum status kept_session_ask(const struct session *session, int64_t deadline_ns,
-                                        json_t **ret_answer, struct error *err);
+enum status kept_session_ask(const struct session *session, int64_t deadline_ns,
+                             json_t **ret_answer, struct error *err);
 
 #endif

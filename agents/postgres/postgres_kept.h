@@ -12,15 +12,13 @@ const char *postgres_incarnation(struct arena *arena, const struct session *sess
 struct opt_int postgres_kept_timeline(const struct session *session);
 /* When it was marked, or else now; in seconds since 1970. */
 int64_t postgres_kept_since(const struct session *session);
-MUST_CHECK enum status postgres_kept_mark(const struct session *session, uint32_t timeline,
-                                          struct error *err);
+enum status postgres_kept_mark(const struct session *session, uint32_t timeline, struct error *err);
 void postgres_kept_unmark(const struct session *session);
 
 /* Where the copy is or would be. */
 const char *postgres_kept_path(struct arena *arena, const struct session *session);
-MUST_CHECK enum status postgres_kept_description(struct arena *arena, const char *path,
-                                                 struct kept_description *ret_description,
-                                                 struct error *err);
+enum status postgres_kept_description(struct arena *arena, const char *path,
+                                      struct kept_description *ret_description, struct error *err);
 /* NULL unless there is a complete one. */
 const struct server_copy *postgres_kept_copy(struct arena *arena, const struct session *session);
 

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -103,7 +104,7 @@ enum status postgres_run_spec(const struct session *session, struct process_spec
 
     for (size_t i = 0; spec.env != NULL && spec.env[i] != NULL; i++)
         LIST_ADD(arena, env, spec.env[i]);
-    for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+    for (size_t i = 0; i < countof(own); i++)
         LIST_ADD(arena, env, own[i]);
     int left_ms = deadline_left_ms(deadline_ns);
 

@@ -10,7 +10,7 @@
  * this waits until that is reaped. Or it names no process, because the postmaster died between
  * creating and writing it: this removes it, or refuses (STATUS_REFUSED) if the server is alive.
  */
-MUST_CHECK enum status postgres_lock_files_clear(const struct session *session, int64_t deadline_ns,
-                                                 struct error *err);
+enum status postgres_lock_files_clear(const struct session *session, int64_t deadline_ns,
+                                      struct error *err);
 
 #endif

@@ -11,8 +11,7 @@
 extern const struct method postgres_methods[];
 
 #define POSTGRES_METHOD(name)                                                                      \
-    MUST_CHECK enum status name(const struct method_call *call, json_t **ret_result,               \
-                                struct error *err)
+    enum status name(const struct method_call *call, json_t **ret_result, struct error *err)
 
 POSTGRES_METHOD(postgres_backlog);
 POSTGRES_METHOD(postgres_commits);
@@ -31,8 +30,8 @@ POSTGRES_METHOD(postgres_set_aside);
 POSTGRES_METHOD(postgres_discard_copy);
 /* Replaces the data of the stopped server with the copy that was set aside. Needs the files' lock.
  */
-MUST_CHECK enum status postgres_bring_back(const struct method_call *call, uint32_t *ret_timeline,
-                                           struct error *err);
+enum status postgres_bring_back(const struct method_call *call, uint32_t *ret_timeline,
+                                struct error *err);
 POSTGRES_METHOD(postgres_promote_kept);
 POSTGRES_METHOD(postgres_slots);
 POSTGRES_METHOD(postgres_preflight);
@@ -49,13 +48,11 @@ POSTGRES_METHOD(postgres_prepare);
  * For other parts of the agent; each gives the reply of the method that is named.
  * postgres.state: the server has `ask_ms` to answer, and at least 2 s.
  */
-MUST_CHECK enum status postgres_describe(const struct session *session, int64_t ask_ms,
-                                         int64_t deadline_ns, json_t **ret_result,
-                                         struct error *err);
+enum status postgres_describe(const struct session *session, int64_t ask_ms, int64_t deadline_ns,
+                              json_t **ret_result, struct error *err);
 /* postgres.tokens: without `compare_index`, `agree` is false. */
-MUST_CHECK enum status postgres_read_tokens(const struct session *session, bool compare_index,
-                                            int64_t deadline_ns, json_t **ret_result,
-                                            struct error *err);
+enum status postgres_read_tokens(const struct session *session, bool compare_index,
+                                 int64_t deadline_ns, json_t **ret_result, struct error *err);
 
 struct amcheck_scope {
     const char *database;
@@ -64,9 +61,8 @@ struct amcheck_scope {
 };
 
 /* postgres.amcheck */
-MUST_CHECK enum status postgres_check_relations(const struct session *session,
-                                                struct amcheck_scope scope, int64_t deadline_ns,
-                                                json_t **ret_result, struct error *err);
+enum status postgres_check_relations(const struct session *session, struct amcheck_scope scope,
+                                     int64_t deadline_ns, json_t **ret_result, struct error *err);
 
 /* In the agent, before each postgres.state: keeps a session on a server that was slow. */
 void postgres_state_before(const struct method_call *call);

@@ -17,8 +17,7 @@
  * A server that runs is stopped and started again; one that is down is left alone, unless an
  * earlier restart owes its start. STATUS_CONFLICT while another restart or a fence is under way.
  */
-MUST_CHECK enum status postgres_restart(const struct session *session, int64_t deadline_ns,
-                                        struct error *err);
+enum status postgres_restart(const struct session *session, int64_t deadline_ns, struct error *err);
 /*
  * For a fence: true when no restart is under way, and none begins or goes on until the descriptor
  * is closed; the start that one owed is owed no more. `lock` is -1 before the first call.

@@ -18,13 +18,13 @@
 enum { POSTGRES_SCHEMA_SIZE = 136 }; /* every byte of a name quoted */
 
 /* Name of this run's schema in the connection's database, quoted for SQL; STATUS_NOT_FOUND. */
-MUST_CHECK enum status postgres_schema_of(PGconn *connection, const char *run, int64_t deadline_ns,
-                                          char ret_name[POSTGRES_SCHEMA_SIZE], struct error *err);
+enum status postgres_schema_of(PGconn *connection, const char *run, int64_t deadline_ns,
+                               char ret_name[POSTGRES_SCHEMA_SIZE], struct error *err);
 /*
  * STATUS_REFUSED if this is a superuser's session, and an ordinary role owns that schema or its
  * table. PostgreSQL evaluates what an owner attaches to a table with the rights of its reader.
  */
-MUST_CHECK enum status postgres_schema_check_owner(PGconn *connection, const char *name,
-                                                   int64_t deadline_ns, struct error *err);
+enum status postgres_schema_check_owner(PGconn *connection, const char *name, int64_t deadline_ns,
+                                        struct error *err);
 
 #endif

@@ -11,7 +11,7 @@
 #include "lib/base/error.h"
 
 /* Make a physical slot with WAL reserved at once; one that is there stays, unless it is lost. */
-MUST_CHECK enum status postgres_slot_ensure(PGconn *connection, const char *name,
-                                            int64_t deadline_ns, struct error *err);
+enum status postgres_slot_ensure(PGconn *connection, const char *name, int64_t deadline_ns,
+                                 struct error *err);
 
 #endif

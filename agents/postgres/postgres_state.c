@@ -8,6 +8,7 @@
 
 #include <fcntl.h>
 #include <glob.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -306,7 +307,7 @@ static void take_answer(struct arena *arena, const struct session *session,
     state->accepting = true;
     state->primary_conninfo_host = conninfo_host(arena, json_text(answer, "primary_conninfo", ""));
     set_position(session, state, answer);
-    for (size_t i = 0; i < sizeof inner / sizeof inner[0]; i++)
+    for (size_t i = 0; i < countof(inner); i++)
         json_object_del(answer, inner[i]);
 }
 
@@ -392,7 +393,7 @@ enum status postgres_describe(const struct session *session, int64_t ask_ms, int
     }
     const struct postgres_history history =
         postgres_history(arena, session, (uint32_t) state.timeline.value);
-    state.history = (__typeof__(state.history)){history.count, history.items};
+    state.history = (typeof(state.history)){history.count, history.items};
     state.at_ns = clock_boot_ns();
     *ret_result = JSON_FROM(postgres_state_reply, &state);
     if (state.accepting)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/postgres/postgres_upstream.h"
 
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -95,7 +96,7 @@ static const char *first_that_works(struct arena *arena, const struct method_cal
     const char *owners = NULL;
     enum status status = STATUS_FAILED;
 
-    for (size_t i = 0; i < sizeof replaced / sizeof replaced[0] && status != STATUS_TIMEOUT; i++) {
+    for (size_t i = 0; i < countof(replaced) && status != STATUS_TIMEOUT; i++) {
         replace(options, standard, replaced[i]);
         const char *conninfo = conninfo_text(arena, options);
         status = try_login(arena, call, conninfo);

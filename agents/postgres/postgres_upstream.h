@@ -10,8 +10,8 @@
 #include "agents/core/method.h"
 
 /* Keeps the options of `current` in a file, for the time in which the setting is empty. */
-MUST_CHECK enum status postgres_upstream_save(const struct session *session, const char *current,
-                                              struct error *err);
+enum status postgres_upstream_save(const struct session *session, const char *current,
+                                   struct error *err);
 /* What was saved, or "". */
 const char *postgres_upstream_saved(struct arena *arena, const struct session *session);
 void postgres_upstream_forget(const struct session *session);

@@ -2,6 +2,7 @@
 #include "agents/sampler/kernel.h"
 
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -263,8 +264,7 @@ void kernel_put_disks(struct line *line, struct kernel_devices *devices, const c
 {
     static const size_t columns[] = {0, 2, 3, 4, 6, 7, 8, 9};
 
-    put_devices(line, "disk", devices, text, parse_disk, columns,
-                sizeof columns / sizeof columns[0]);
+    put_devices(line, "disk", devices, text, parse_disk, columns, countof(columns));
 }
 
 /* Bytes, packets, errors and drops received, the same sent. */
@@ -272,7 +272,7 @@ void kernel_put_net(struct line *line, struct kernel_devices *devices, const cha
 {
     static const size_t columns[] = {0, 1, 2, 3, 8, 9, 10, 11};
 
-    put_devices(line, "net", devices, text, parse_net, columns, sizeof columns / sizeof columns[0]);
+    put_devices(line, "net", devices, text, parse_net, columns, countof(columns));
 }
 
 /* --- the server's control group --------------------------------------------------------------- */
@@ -333,7 +333,7 @@ void kernel_follow_group(struct kernel *kernel, const char *group)
     if (strcmp(kernel->group, group) == 0 || strlen(group) >= sizeof kernel->group)
         return;
     snprintf(kernel->group, sizeof kernel->group, "%s", group);
-    for (size_t i = 0; i < sizeof group_files / sizeof group_files[0]; i++) {
+    for (size_t i = 0; i < countof(group_files); i++) {
         struct kernel_file *file =
             (struct kernel_file *) (void *) ((char *) kernel + group_files[i].offset);
         const char *name =
@@ -396,7 +396,7 @@ void kernel_open(struct kernel *kernel, struct arena *arena)
                  .last = arena_array(arena, KERNEL_NETS, sizeof(struct device_line))}};
     for (size_t i = 0; i < 3; i++)
         kernel->pressure[i] = file_at(arena_printf(arena, "/proc/pressure/%s", pressure_names[i]));
-    for (size_t i = 0; i < sizeof group_files / sizeof group_files[0]; i++)
+    for (size_t i = 0; i < countof(group_files); i++)
         *(struct kernel_file *) (void *) ((char *) kernel + group_files[i].offset) = file_at(NULL);
 }
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "agents/sampler/memory.h"
 
+#include <stdcountof.h>
+
 #include "lib/base/clock.h"
 
 enum { LINE_SIZE = 8 * 1024, BUDGET_DIVISOR = 100 /* a hundredth of one processor */ };
@@ -94,7 +96,7 @@ static void put_sum(struct line *line, const char *class, const struct pg_memory
 
     line_key(line, class);
     line_open(line, '[');
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+    for (size_t i = 0; i < countof(numbers); i++)
         line_number(line, numbers[i]);
     line_close(line, ']');
 }

@@ -24,9 +24,9 @@ struct nvme_health {
 };
 
 /* Forks, so it must precede the sampler's threads. */
-MUST_CHECK enum status nvme_health_start(struct nvme_health *health, struct arena *arena,
-                                         const struct session *session, struct stream *stream,
-                                         struct error *err);
+enum status nvme_health_start(struct nvme_health *health, struct arena *arena,
+                              const struct session *session, struct stream *stream,
+                              struct error *err);
 /* Puts the samples that have arrived into the stream. */
 void nvme_health_collect(struct nvme_health *health);
 /* Kills the child, and waits for it only until the deadline. */

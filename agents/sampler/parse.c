@@ -2,6 +2,7 @@
 #include "agents/sampler/parse.h"
 
 #include <limits.h>
+#include <stdckdint.h>
 #include <string.h>
 
 int64_t parse_number(const char **text)
@@ -11,8 +12,7 @@ int64_t parse_number(const char **text)
     bool fits = *at >= '0' && *at <= '9';
 
     for (; *at >= '0' && *at <= '9'; at++)
-        fits = fits && !__builtin_mul_overflow(value, 10, &value) &&
-               !__builtin_add_overflow(value, *at - '0', &value);
+        fits = fits && !ckd_mul(&value, value, 10) && !ckd_add(&value, value, *at - '0');
     *text = at;
     return fits ? value : -1;
 }

@@ -6,7 +6,6 @@
 #ifndef ORDEAL_AGENTS_SAMPLER_PARSE_H
 #define ORDEAL_AGENTS_SAMPLER_PARSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>

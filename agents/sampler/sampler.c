@@ -64,12 +64,11 @@ static void finish(struct sampler *sampler)
 
 static void restart(void *argument);
 
-static void on_worker_ended(void *argument, short events)
+static void on_worker_ended(void *argument, short)
 {
     struct sampler *sampler = argument;
     int wait_status = 0;
 
-    (void) events;
     if (process_reap(&sampler->process, deadline_in_ms(0), &wait_status, NULL) != STATUS_OK)
         return;
     loop_remove(agent_loop(sampler->agent), sampler->watch);

@@ -13,9 +13,8 @@
 struct sampler;
 
 /* `on_end()` is called when it has ended for good, with the sampler already freed. */
-MUST_CHECK enum status sampler_start(struct agent *agent, const struct sampler_order *order,
-                                     void (*on_end)(void), struct sampler **ret_sampler,
-                                     struct error *err);
+enum status sampler_start(struct agent *agent, const struct sampler_order *order,
+                          void (*on_end)(void), struct sampler **ret_sampler, struct error *err);
 /* End in order; killed when that takes longer than a few seconds. */
 void sampler_stop(struct sampler *sampler);
 /* End now: the session, whose memory it reads, goes. */

@@ -21,9 +21,8 @@ static void on_end(void)
     current = NULL;
 }
 
-static void on_session_end(void *argument)
+static void on_session_end(void *)
 {
-    (void) argument;
     in_session = false;
     if (current != NULL)
         sampler_kill(current);
@@ -99,14 +98,12 @@ static enum status start(const struct method_call *call, json_t **ret_result, st
     return STATUS_OK;
 }
 
-static enum status keep(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status keep(const struct method_call *call, json_t **, struct error *)
 {
     const struct sample_keep_request *request = call->request;
     size_t count = MIN(request->times.count, (size_t) STEP_TIMES_MAX);
     int64_t now_ms = clock_wall_ns() / NS_PER_MS;
 
-    (void) ret_result;
-    (void) err;
     for (size_t i = 0; i < count; i++)
         step_times()->wall_ms[i] = now_ms - request->times.items[i].ago_ms;
     step_times()->count = count;
@@ -114,9 +111,8 @@ static enum status keep(const struct method_call *call, json_t **ret_result, str
 }
 
 /* Asked again until it says that nothing runs any more: the files are whole then. */
-static enum status stop(const struct method_call *call, json_t **ret_result, struct error *err)
+static enum status stop(const struct method_call *call, json_t **ret_result, struct error *)
 {
-    (void) err;
     if (current != NULL)
         sampler_stop(current);
     *ret_result =

@@ -53,8 +53,8 @@ struct stream {
  * a gap by restart before the first sample. `intro` is JSON members without brackets. All memory is
  * allocated here.
  */
-MUST_CHECK enum status stream_open(const char *path, const char *intro, int64_t period_ms,
-                                   size_t half_size, struct stream *ret_stream, struct error *err);
+enum status stream_open(const char *path, const char *intro, int64_t period_ms, size_t half_size,
+                        struct stream *ret_stream, struct error *err);
 
 /* A line of the stream's own kind: {"t": now, then what the caller adds; put with stream_put(). */
 void stream_begin(struct line *line, int64_t t_ns);

@@ -24,7 +24,7 @@ struct ticker {
 };
 
 /* `what` it does, for the message when it cannot. The first turn is now. */
-MUST_CHECK enum status ticker_start(struct ticker *ticker, const char *what, struct error *err);
+enum status ticker_start(struct ticker *ticker, const char *what, struct error *err);
 /* Waits for its end until the deadline at most: a turn may hang. */
 void ticker_join(struct ticker *ticker, int64_t deadline_ns);
 

@@ -41,9 +41,9 @@ const char *views_contexts_query(int version);
  * Like views_query(), for an ordinary role and maybe a pooler: it tries each view once, and has
  * null for those that the server refuses.
  */
-MUST_CHECK enum status views_url_query(PGconn *connection, int64_t deadline_ns,
-                                       struct buffer *query, struct error *err);
+enum status views_url_query(PGconn *connection, int64_t deadline_ns, struct buffer *query,
+                            struct error *err);
 /* Starts its ticker, whose `stop` and `period_ms` are given; ends with ticker_join(). */
-MUST_CHECK enum status views_start(struct views *views, struct error *err);
+enum status views_start(struct views *views, struct error *err);
 
 #endif

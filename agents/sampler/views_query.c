@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What PostgreSQL is asked once a second, by version: statements that give one row of JSON. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/sampler/views.h"
@@ -123,7 +124,7 @@ void views_query(int version, struct buffer *query)
 {
     const char *separator = "SELECT jsonb_build_object(";
 
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+    for (size_t i = 0; i < countof(parts); i++) {
         const struct part *part = &parts[i];
         bool select = strncmp(part->sql, "SELECT", 6) == 0;
 
@@ -156,7 +157,7 @@ enum status views_url_query(PGconn *connection, int64_t deadline_ns, struct buff
     buffer_puts(
         query,
         "SELECT jsonb_build_object('server', jsonb_build_object('recovery', pg_is_in_recovery())");
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++) {
+    for (size_t i = 0; i < countof(parts); i++) {
         if (!is_public(&parts[i]))
             continue;
         enum status status =

@@ -13,7 +13,7 @@
 #define SERVICE_LOG "ordeald.log"
 
 /* Make the log this process's stdout and stderr, and /dev/null its stdin. */
-MUST_CHECK enum status service_log_open(int directory, struct error *err);
+enum status service_log_open(int directory, struct error *err);
 off_t service_log_size(void);
 /* Once it exceeds 1 MiB, copy the last MiB to ordeald.log.1 and empty it. */
 void service_log_rotate(int directory);

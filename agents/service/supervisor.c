@@ -157,13 +157,12 @@ static void on_guardian_gone(struct supervisor *self, const char *how)
         loop_at(self->loop, deadline_in_ms(RESTART_MS), start_guardian, self);
 }
 
-static void on_guardian_exit(void *argument, short events)
+static void on_guardian_exit(void *argument, short)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct supervisor *self = argument;
     int wait = 0;
 
-    (void) events;
     loop_remove(self->loop, self->guardian_watch);
     self->clean = process_reap(&self->guardian, INT64_MAX, &wait, NULL) == STATUS_OK && wait == 0;
     on_guardian_gone(
@@ -199,13 +198,12 @@ static void answer(struct supervisor *self)
     self->report = -1;
 }
 
-static void on_notification(void *argument, short events)
+static void on_notification(void *argument, short)
 {
     struct supervisor *self = argument;
     char text[sizeof self->failure.message] = "";
     const char *status = text + strlen(MANAGER_READY);
 
-    (void) events;
     if (recv(self->notifications, text, sizeof text - 1, MSG_DONTWAIT) <= 0 || self->stopping ||
         strncmp(text, MANAGER_READY, strlen(MANAGER_READY)) != 0)
         return;
@@ -304,7 +302,7 @@ static void serve(struct supervisor *self)
         log_line(LOG_WARNING, "could not write " PID_FILE ": %s", strerror(errno));
 }
 
-static _Noreturn void supervise(struct supervisor *self)
+[[noreturn]] static void supervise(struct supervisor *self)
 {
     detach(self);
     if (prepare(self, &self->failure) == STATUS_OK)

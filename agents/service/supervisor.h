@@ -14,9 +14,8 @@
  * Start the supervisor of `command`, which is ordeald with its options, and wait until the agent
  * listens. If it cannot, the error is the agent's own, and nothing is left running.
  */
-MUST_CHECK enum status supervisor_launch(const char *state, char *const *command,
-                                         struct error *err);
+enum status supervisor_launch(const char *state, char *const *command, struct error *err);
 /* Stop it and wait. Fine if none runs; STATUS_FAILED if the guardian could not undo a fault. */
-MUST_CHECK enum status supervisor_terminate(const char *state, struct error *err);
+enum status supervisor_terminate(const char *state, struct error *err);
 
 #endif

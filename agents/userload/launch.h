@@ -27,16 +27,15 @@ struct launch {
 };
 
 /* The first part of launch_prepare(): the policy's checks, `target` and `password`. */
-MUST_CHECK enum status launch_find_login(struct launch *launch, const char *state_folder,
-                                         struct policy *ret_policy, struct error *err);
+enum status launch_find_login(struct launch *launch, const char *state_folder,
+                              struct policy *ret_policy, struct error *err);
 /*
  * Completes a launch that has its arena, session and spec. The caller must be in new PID and mount
  * namespaces. STATUS_REFUSED if the policy forbids the load.
  */
-MUST_CHECK enum status launch_prepare(struct launch *launch, const char *state_folder,
-                                      struct error *err);
+enum status launch_prepare(struct launch *launch, const char *state_folder, struct error *err);
 /* The program inherits stdout and stderr. `route`: the node to try first, or "". */
-MUST_CHECK enum status launch_start(const struct launch *launch, const char *route,
-                                    struct process *ret_process, struct error *err);
+enum status launch_start(const struct launch *launch, const char *route,
+                         struct process *ret_process, struct error *err);
 
 #endif

@@ -7,10 +7,10 @@
 #include "lib/protocol/protocol.h"
 
 /* The rules that the protocol's table cannot express. */
-MUST_CHECK enum status load_spec_check(const struct user_load_spec *spec, struct error *err);
+enum status load_spec_check(const struct user_load_spec *spec, struct error *err);
 /* STATUS_REFUSED says what the node's administrator would have to allow. */
-MUST_CHECK enum status load_spec_allowed(const struct user_load_spec *spec,
-                                         const struct policy *policy, struct error *err);
+enum status load_spec_allowed(const struct user_load_spec *spec, const struct policy *policy,
+                              struct error *err);
 /* The line of a script's first \shell or \setshell, from 1; 0 if it has none. */
 int load_script_shell_line(const char *sql);
 

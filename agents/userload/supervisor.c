@@ -31,7 +31,7 @@ enum {
     LINE_BYTES_MAX = 8192
 };
 
-#define NEVER INT64_MAX
+static constexpr int64_t NEVER = INT64_MAX;
 
 struct order {
     const struct method_call *call;
@@ -142,9 +142,8 @@ static bool read_output(struct supervisor *supervisor)
     return length > 0;
 }
 
-static void on_output(void *argument, short events)
+static void on_output(void *argument, short)
 {
-    (void) events;
     read_output(argument);
 }
 
@@ -265,23 +264,21 @@ static void advance(struct supervisor *supervisor)
 /* --- the loop --------------------------------------------------------------------------------- */
 
 /* PID 1 also reaps the orphans of its namespace. */
-static void on_child(void *argument, int signal)
+static void on_child(void *argument, int)
 {
     struct supervisor *supervisor = argument;
     int wait_status = 0;
 
-    (void) signal;
     for (pid_t pid; (pid = waitpid(-1, &wait_status, WNOHANG)) > 0;)
         if (pid == supervisor->program)
             program_ended(supervisor, wait_status);
     advance(supervisor);
 }
 
-static void on_order(void *argument, short events)
+static void on_order(void *argument, short)
 {
     struct supervisor *supervisor = argument;
 
-    (void) events;
     if (recv(supervisor->order->socket, supervisor->route, sizeof supervisor->route - 1, 0) <= 0) {
         supervisor->stopping = true;
         loop_remove(supervisor->loop, supervisor->socket_watch);

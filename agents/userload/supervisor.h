@@ -21,10 +21,9 @@ enum {
 };
 
 /* With `check_only` it exits instead of starting the program. The caller owns the socket. */
-MUST_CHECK enum status load_supervisor_start(const struct method_call *call,
-                                             const struct user_load_spec *spec, bool check_only,
-                                             struct process *ret_process, int *ret_socket,
-                                             struct error *err);
+enum status load_supervisor_start(const struct method_call *call, const struct user_load_spec *spec,
+                                  bool check_only, struct process *ret_process, int *ret_socket,
+                                  struct error *err);
 /* The next message, or NULL if none is waiting. */
 json_t *load_supervisor_receive(int socket);
 

@@ -12,8 +12,8 @@
 #include "lib/base/utf8.h"
 #include "lib/protocol/protocol.h"
 
-#define NUMBER_MAX 1e15 /* so that counters stay exact, and fit an integer */
-#define EPOCH_S 1e9     /* a later time is from --progress-timestamp */
+static constexpr double NUMBER_MAX = 1e15; /* so that counters stay exact, and fit an integer */
+static constexpr double EPOCH_S = 1e9;     /* a later time is from --progress-timestamp */
 
 /* The text after a number that can be a count or a time; NULL if there is none. */
 static const char *number_at(const char *text, double *ret_number)

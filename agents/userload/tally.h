@@ -5,7 +5,6 @@
 #define ORDEAL_AGENTS_USERLOAD_TALLY_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { TALLY_TEXT_SIZE = 300 };

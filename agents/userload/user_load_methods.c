@@ -80,12 +80,11 @@ static void on_message(void *argument, short events)
         loop_remove(agent_loop(load->agent), load->socket_watch);
 }
 
-static void on_end(void *argument, short events)
+static void on_end(void *argument, short)
 {
     struct user_load *load = argument;
     int wait_status = 0;
 
-    (void) events;
     if (process_reap(&load->process, clock_boot_ns(), &wait_status, NULL) != STATUS_OK)
         return;
     on_message(load, POLLHUP);
@@ -122,9 +121,8 @@ static void ask_to_stop(struct user_load *load)
     load->kill_timer = loop_at(agent_loop(load->agent), deadline_in_ms(KILL_MS), on_overdue, load);
 }
 
-static void on_session_end(void *argument)
+static void on_session_end(void *)
 {
-    (void) argument;
     in_session = false;
     for (struct user_load *load = loads; load != NULL; load = load->next) {
         load->orphan = true;

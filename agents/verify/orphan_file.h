@@ -9,8 +9,7 @@
  * `name` is relative to the data directory, such as "base/5/16384_vm". `connection` is that of a
  * superuser, in any database. An error means that the answer is unknown.
  */
-MUST_CHECK enum status orphan_file_check(const struct session *session, PGconn *connection,
-                                         const char *name, int64_t deadline_ns, bool *ret_orphan,
-                                         struct error *err);
+enum status orphan_file_check(const struct session *session, PGconn *connection, const char *name,
+                              int64_t deadline_ns, bool *ret_orphan, struct error *err);
 
 #endif

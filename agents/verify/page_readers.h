@@ -23,9 +23,9 @@ int page_readers_open(int root, const char *path, int flags);
  * Adds the blocks of the valid files to `scan`, and lists all others, whatever was wrong with them.
  * `refresh` is called meanwhile, and keeps the end of the WAL in the scan's rules up to date.
  */
-MUST_CHECK enum status page_readers_run(struct arena *arena, struct page_scan *scan, int root,
-                                        struct relation_files files,
-                                        enum status (*refresh)(struct page_scan *, struct error *),
-                                        struct relation_files *ret_suspects, struct error *err);
+enum status page_readers_run(struct arena *arena, struct page_scan *scan, int root,
+                             struct relation_files files,
+                             enum status (*refresh)(struct page_scan *, struct error *),
+                             struct relation_files *ret_suspects, struct error *err);
 
 #endif

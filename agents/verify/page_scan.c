@@ -17,6 +17,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -231,7 +232,7 @@ static long segment_of(const char *name)
 
     if (digits == 0)
         return -1;
-    for (size_t i = 0; i < sizeof forks / sizeof forks[0]; i++)
+    for (size_t i = 0; i < countof(forks); i++)
         if (strncmp(name + digits, forks[i], strlen(forks[i])) == 0)
             rest += strlen(forks[i]);
     if (*rest == '\0')
@@ -312,11 +313,10 @@ static enum status scan_listed(const struct reader *reader, enum status listing,
 
 /* ---- directories ---- */
 
-static enum status list_file(const struct reader *reader, const char *path, struct error *err)
+static enum status list_file(const struct reader *reader, const char *path, struct error *)
 {
     long segment = segment_of(path_base(path));
 
-    (void) err;
     if (segment >= 0)
         LIST_ADD(reader->arena, *reader->listed, arena_strdup(reader->arena, path),
                  (uint32_t) segment * reader->scan->segment_blocks);

@@ -19,6 +19,6 @@ struct page_scan {
 };
 
 /* Damaged pages are the result; an error says that not all files could be read. */
-MUST_CHECK enum status page_scan_run(struct page_scan *scan, struct error *err);
+enum status page_scan_run(struct page_scan *scan, struct error *err);
 
 #endif

@@ -5,6 +5,7 @@
  * error, also a cancellation, as corruption without its SQLSTATE. Each session declares them in its
  * temporary schema: an installed extension may lie in a schema that an ordinary role can replace.
  */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -163,7 +164,7 @@ static void omit_values(struct error *error)
                                             "55", "57", "58", "XX"};
     const struct error before = *error;
 
-    for (size_t i = 0; i < sizeof of_server / sizeof of_server[0]; i++)
+    for (size_t i = 0; i < countof(of_server); i++)
         if (strncmp(error->detail, of_server[i], strlen(of_server[i])) == 0)
             return;
     error_set(error, before.code, "SQLSTATE %s; the message may quote a row, see the server log",

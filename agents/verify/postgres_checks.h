@@ -13,8 +13,8 @@
 enum { POSTGRES_PROBLEMS_MAX = 50 }; /* the first ones; counts are whole */
 
 /* On a standby, a restartpoint, if it has replayed a checkpoint since the last one. */
-MUST_CHECK enum status postgres_run_checkpoint(const struct method_call *call, PGconn *connection,
-                                               struct error *err);
+enum status postgres_run_checkpoint(const struct method_call *call, PGconn *connection,
+                                    struct error *err);
 
 /*
  * Begins a stage (lib/os/work.h) in which the CPU time of a server process is progress. Nothing

@@ -11,7 +11,6 @@
 #ifndef ORDEAL_AGENTS_POSTGRES_PRESENT_H
 #define ORDEAL_AGENTS_POSTGRES_PRESENT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

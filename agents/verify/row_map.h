@@ -6,7 +6,6 @@
 #ifndef ORDEAL_AGENTS_ROW_MAP_H
 #define ORDEAL_AGENTS_ROW_MAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "agents/verify/postgres_present.h"

@@ -35,10 +35,9 @@ PARAMS(DEFAULT(SIZE, after, "8MiB",
 RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), REQUIRED(TEXTS, argv, .filled = true),
        REQUIRED(TEXT, user), REQUIRED(BITS(63), after_bytes));
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
         error_hint(err, "Add an archive section to the topology, without list-only.");
@@ -177,13 +176,12 @@ static void describe(const int64_t *board, struct observation *observation)
                         error);
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     int64_t board[BURDEN_NUMBERS] = {0};
     enum status status = burden_read_board(&record->burden, board, err);
 
-    (void) context;
     if (status == STATUS_OK)
         describe(board, ret_observation);
     if (status != STATUS_NOT_FOUND)

@@ -4,6 +4,7 @@
  * nothing, or too little. The server keeps what it is told was not archived, and removes what it is
  * told was.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/archive/archive_state.h"
@@ -33,7 +34,7 @@ static const char *command_of(struct arena *arena, const char *uid, const char *
     static const char *const commands[][2] = {
         {"fail", "false"}, {"fatal", "exit 200"}, {"signal", "kill -TERM $$"}, {"lie", "true"}};
 
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++)
+    for (size_t i = 0; i < countof(commands); i++)
         if (strcmp(commands[i][0], kind) == 0)
             return commands[i][1];
     return arena_printf(arena, "while grep -q %s postgresql.auto.conf; do sleep 0.1; done; false",
@@ -71,10 +72,9 @@ static enum status shortened(struct arena *arena, const json_t *state, const cha
     return STATUS_OK;
 }
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     TRY(archive_state_needs(context, err));
     return settings_supported(context, "archive_command", err);
 }

@@ -244,10 +244,9 @@ static enum status refuse_second(const struct store *store, const char *name, co
 
 /* --- supported, prepare ----------------------------------------------------------------------- */
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     if (context->archive == NULL) {
         error_set(err, STATUS_UNSUPPORTED, "the topology has no archive");
         error_hint(err, "Name the archiver in the topology's archive section, without list-only.");

@@ -7,6 +7,7 @@
  * node, which asks the store (faults/archive/store_proxy.h). Base backups and restores go on as
  * they were.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/archive/archive_state.h"
@@ -73,10 +74,9 @@ static enum status need_store(const struct fault_context *context, struct error 
     return STATUS_UNSUPPORTED;
 }
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     TRY(archive_state_needs(context, err));
     TRY(settings_supported(context, "archive_command", err));
     TRY(need_store(context, err));
@@ -93,14 +93,13 @@ static const char *detour(struct arena *arena, const char *uid, const struct sto
                         archive_subshell(arena, command));
 }
 
-static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+static enum status prepare(const struct fault_context *context, const struct fault_params *,
                            struct undo_record *record, struct error *err)
 {
     const struct local_server server = local_server_of(context);
     OWNED_JSON json_t *state = NULL;
     const char *command = NULL;
 
-    (void) params;
     TRY(archive_state(&server, context->deadline_ns, &state, err));
     TRY(archive_state_command(state, &command, err));
     TRY(store_way_find(context->arena, context->archive->tool, context->archive->config,
@@ -128,7 +127,7 @@ static struct store_proxy proxy_of(const struct fault_params *params,
     proxy.percent = params->share;
     proxy.delay_ms = params->delay;
     proxy.rate = params->rate.value;
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+    for (size_t i = 0; i < countof(kinds); i++)
         if (strcmp(kinds[i], params->kind) == 0)
             proxy.kind = (enum proxy_kind) i;
     return proxy;

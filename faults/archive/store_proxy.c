@@ -400,8 +400,8 @@ static void serve(struct request *request)
         relay(request);
 }
 
-static _Noreturn void serve_client(const struct store_proxy *proxy, struct burden_board *board,
-                                   SSL_CTX *context, int fd)
+[[noreturn]] static void serve_client(const struct store_proxy *proxy, struct burden_board *board,
+                                      SSL_CTX *context, int fd)
 {
     struct request request = {.proxy = proxy,
                               .board = board,

@@ -15,8 +15,8 @@ STRUCT(store_way, REQUIRED(BITS(16), port), REQUIRED(FLAG, tls), OPTIONAL(TEXT, 
        REQUIRED(TEXT, through), REQUIRED(FLAG, through_tls), REQUIRED(BITS(16), proxy));
 
 /* Reads the archiver's own file into the zeroed `way`. */
-MUST_CHECK enum status store_way_find(struct arena *arena, const char *tool, const char *config,
-                                      struct store_way *way, struct error *err);
+enum status store_way_find(struct arena *arena, const char *tool, const char *config,
+                           struct store_way *way, struct error *err);
 /* The proxy of that way, which does nothing to anybody yet; its texts stay the way's. */
 struct store_proxy store_way_proxy(const struct store_way *way);
 

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -35,7 +36,7 @@ enum { BOARD_FD = 3, REPORT_FD = 4, FAR_FD = 10 };
 
 /* The first is the one by which members are found and killed. On version 2 it is the only one. */
 static const char *const controllers[] = {"freezer", "memory", "cpu", "blkio"};
-enum { CONTROLLERS = sizeof controllers / sizeof controllers[0] };
+enum { CONTROLLERS = countof(controllers) };
 
 /* NULL if there is none for that item of `controllers`. */
 static const char *group_at(const struct burden_groups *groups, size_t index)
@@ -214,7 +215,7 @@ struct report {
     char step[160];
 };
 
-static _Noreturn void fail(const struct start *start, const char *step)
+[[noreturn]] static void fail(const struct start *start, const char *step)
 {
     struct report report = {.errnum = errno != 0 ? errno : EIO};
 
@@ -281,7 +282,7 @@ static int end_with_container(void *argument)
  * The guardian undoes only after the job's death, and the kernel signals the children of the dead
  * before it tells anybody else: there is no moment between the two.
  */
-static _Noreturn void be_burden(struct start *start)
+[[noreturn]] static void be_burden(struct start *start)
 {
     struct report ready = {0};
     struct process child;

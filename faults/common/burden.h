@@ -25,7 +25,6 @@
 #define ORDEAL_FAULTS_BURDEN_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "faults/common/process_set.h"
 #include "faults/fault.h"
@@ -72,25 +71,25 @@ enum burden_scope burden_scope_from_name(const char *name);
  * Chooses its cgroups, and changes nothing. STATUS_UNSUPPORTED when they cannot be created, or
  * PostgreSQL has no cgroup of its own to count against.
  */
-MUST_CHECK enum status burden_record(const struct fault_context *context, enum burden_scope scope,
-                                     struct burden *ret_burden, struct error *err);
+enum status burden_record(const struct fault_context *context, enum burden_scope scope,
+                          struct burden *ret_burden, struct error *err);
 /* For fault.supported: would burden_record() succeed? */
-MUST_CHECK enum status burden_supported(const struct fault_context *context,
-                                        enum burden_scope scope, struct error *err);
+enum status burden_supported(const struct fault_context *context, enum burden_scope scope,
+                             struct error *err);
 /* burden_record() among the processes of another service: in the groups of that process. */
-MUST_CHECK enum status burden_record_among(const struct fault_context *context, pid_t pid,
-                                           struct burden *ret_burden, struct error *err);
+enum status burden_record_among(const struct fault_context *context, pid_t pid,
+                                struct burden *ret_burden, struct error *err);
 /*
  * Make the group, and run `run(argument, board)` in it in a process of its own, named "ordeal
  * TITLE" in the list of processes. Returns when that process is in its group. It may fork; what it
  * does not free dies with it. It has no standard streams and nobody to report to but the board.
  */
-MUST_CHECK enum status burden_start(const struct burden *burden, const char *title,
-                                    int (*run)(void *argument, struct burden_board *board),
-                                    void *argument, int64_t deadline_ns, struct error *err);
+enum status burden_start(const struct burden *burden, const char *title,
+                         int (*run)(void *argument, struct burden_board *board), void *argument,
+                         int64_t deadline_ns, struct error *err);
 /* Its processes; none when it never began or is over. */
-MUST_CHECK enum status burden_members(struct arena *arena, const struct burden *burden,
-                                      pid_t **ret_pids, size_t *ret_count, struct error *err);
+enum status burden_members(struct arena *arena, const struct burden *burden, pid_t **ret_pids,
+                           size_t *ret_count, struct error *err);
 /*
  * None of its processes lives: did the server end that it weighed on? A service manager ends
  * whoever is in the groups of a service with it, and the burden has then done its work until the
@@ -103,10 +102,9 @@ bool burden_ended_with_server(const struct burden *burden);
  */
 const char *burden_group_in_server(const struct burden *burden);
 /* The numbers as they are now; STATUS_NOT_FOUND when none of its processes lives. */
-MUST_CHECK enum status burden_read_board(const struct burden *burden,
-                                         int64_t ret_numbers[BURDEN_NUMBERS], struct error *err);
+enum status burden_read_board(const struct burden *burden, int64_t ret_numbers[BURDEN_NUMBERS],
+                              struct error *err);
 /* Kills its processes and removes its cgroups, if there are any. Refuses a damaged one. */
-MUST_CHECK enum status burden_end(const struct burden *burden, int64_t deadline_ns,
-                                  struct error *err);
+enum status burden_end(const struct burden *burden, int64_t deadline_ns, struct error *err);
 
 #endif

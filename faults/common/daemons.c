@@ -2,6 +2,7 @@
 #include "faults/common/daemons.h"
 
 #include <limits.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/manager.h"
@@ -59,7 +60,7 @@ static bool is_one_off(const char *argument)
     static const char *const options[] = {"--validate", "--generate", "--version", "--help"};
 
     for (; *argument != '\0'; argument = next_argument(argument))
-        for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+        for (size_t i = 0; i < countof(options); i++)
             if (strncmp(argument, options[i], strlen(options[i])) == 0)
                 return true;
     return false;

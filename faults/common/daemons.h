@@ -22,17 +22,16 @@ struct daemon_processes {
 };
 
 /* Every process of that daemon on this node. STATUS_NOT_FOUND when there is none. */
-MUST_CHECK enum status daemon_find(struct arena *arena, const char *name,
-                                   struct daemon_processes *ret_found, struct error *err);
+enum status daemon_find(struct arena *arena, const char *name, struct daemon_processes *ret_found,
+                        struct error *err);
 /*
  * The same for an HA manager, of which a host may run one instance per cluster. Of several, the one
  * that is an ancestor of the postmaster of `data_directory` (may be NULL) or shares its cgroup is
  * meant. STATUS_CONFLICT when that does not single one out. Of containers, only that of
  * `data_directory` is searched, and then the host is not.
  */
-MUST_CHECK enum status daemon_find_manager(struct arena *arena, const char *name,
-                                           const char *data_directory,
-                                           struct daemon_processes *ret_found, struct error *err);
+enum status daemon_find_manager(struct arena *arena, const char *name, const char *data_directory,
+                                struct daemon_processes *ret_found, struct error *err);
 /* An object whose keys are the targets of their descriptors: paths, or "socket:[INODE]". */
 json_t *daemon_open_files(struct arena *arena, const struct daemon_processes *processes);
 

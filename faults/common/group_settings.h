@@ -10,7 +10,6 @@
 #ifndef ORDEAL_FAULTS_GROUP_SETTINGS_H
 #define ORDEAL_FAULTS_GROUP_SETTINGS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "faults/fault.h"
@@ -29,31 +28,27 @@ STRUCT(group_settings, REQUIRED(TEXT, controller, UNDO_NEEDS),
        OPTIONAL(BITS(63), inode));
 
 /* cgroup_get(), but a cgroup without the cpu or io controller reads as one without such limits. */
-MUST_CHECK enum status group_settings_get(struct arena *arena, const char *controller,
-                                          const char *group, const char *file,
-                                          const char **ret_text, struct error *err);
+enum status group_settings_get(struct arena *arena, const char *controller, const char *group,
+                               const char *file, const char **ret_text, struct error *err);
 /* Copies the settings and adds their prior values; changes nothing. */
-MUST_CHECK enum status group_settings_record(struct arena *arena, const char *controller,
-                                             const char *group,
-                                             const struct group_setting *settings, size_t count,
-                                             struct group_settings *ret_cgroup, struct error *err);
-MUST_CHECK enum status group_settings_apply(const struct group_settings *cgroup, struct error *err);
+enum status group_settings_record(struct arena *arena, const char *controller, const char *group,
+                                  const struct group_setting *settings, size_t count,
+                                  struct group_settings *ret_cgroup, struct error *err);
+enum status group_settings_apply(const struct group_settings *cgroup, struct error *err);
 /* The same without the drop-in of group_unit.h. */
-MUST_CHECK enum status group_settings_write(const struct group_settings *cgroup, struct error *err);
+enum status group_settings_write(const struct group_settings *cgroup, struct error *err);
 
 /* Whether the recorded cgroup has been removed. False for a record without `inode`. */
 bool group_settings_outlived(const struct group_settings *cgroup);
 /* Skips what is damaged. */
-MUST_CHECK enum status group_settings_restore(const struct group_settings *cgroup,
-                                              struct error *err);
+enum status group_settings_restore(const struct group_settings *cgroup, struct error *err);
 
 struct group_settings_seen {
     size_t count, in_force; /* settings; those that have the fault's value now */
     bool gone;              /* there is no such group any more */
 };
-MUST_CHECK enum status group_settings_observe(const struct group_settings *cgroup,
-                                              struct group_settings_seen *ret_seen,
-                                              struct error *err);
+enum status group_settings_observe(const struct group_settings *cgroup,
+                                   struct group_settings_seen *ret_seen, struct error *err);
 /* The observation of a fault whose settings are not in force; `limits` names them. */
 void group_settings_absent(const struct fault_context *context, bool gone, const char *limits,
                            struct observation *ret_observation);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -25,7 +26,7 @@ static const struct {
 
 static const char *setting_of(struct arena *arena, const char *word, const char *value)
 {
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+    for (size_t i = 0; i < countof(settings); i++)
         if (strcmp(settings[i].word, word) == 0)
             return arena_printf(arena, "%s=%s\n", settings[i].setting, value);
     return "";

@@ -11,10 +11,10 @@
 #include "lib/base/error.h"
 
 /* Makes systemd load the drop-in only if the cgroup lacks the controller. */
-MUST_CHECK enum status group_unit_apply(const struct group_settings *cgroup, const char *disk,
-                                        struct error *err);
+enum status group_unit_apply(const struct group_settings *cgroup, const char *disk,
+                             struct error *err);
 /* Makes systemd reload only if it has loaded the drop-in. */
-MUST_CHECK enum status group_unit_restore(const char *controller, const char *group,
-                                          const char *disk, struct error *err);
+enum status group_unit_restore(const char *controller, const char *group, const char *disk,
+                               struct error *err);
 
 #endif

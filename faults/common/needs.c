@@ -183,18 +183,13 @@ int context_ssh_port(const struct fault_context *context, const char *node)
     return 0;
 }
 
-enum status undo_nothing(const struct fault_context *context, const struct undo_record *record,
-                         struct error *err)
+enum status undo_nothing(const struct fault_context *, const struct undo_record *, struct error *)
 {
-    (void) context;
-    (void) record;
-    (void) err;
     KILL_POINT("inside-undo");
     return STATUS_OK;
 }
 
-enum fault_failure failure_of_node(const struct fault_params *params)
+enum fault_failure failure_of_node(const struct fault_params *)
 {
-    (void) params;
     return FAILURE_NODE;
 }

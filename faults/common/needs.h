@@ -13,29 +13,27 @@
 #define NOT_A_DATABASE_NODE "is not a database node"
 
 /* The node serves a PostgreSQL and its data directory is known. */
-MUST_CHECK enum status needs_database(const struct fault_context *context, struct error *err);
+enum status needs_database(const struct fault_context *context, struct error *err);
 /* The topology has a PostgreSQL, and this node knows where the application reaches it. */
-MUST_CHECK enum status needs_endpoint(const struct fault_context *context, struct error *err);
-MUST_CHECK enum status needs_root(struct error *err);
+enum status needs_endpoint(const struct fault_context *context, struct error *err);
+enum status needs_root(struct error *err);
 /* An effective capability of this process: CAP_KILL, "CAP_KILL". */
-MUST_CHECK enum status needs_capability(int capability, const char *name, struct error *err);
+enum status needs_capability(int capability, const char *name, struct error *err);
 /* Processes can be signalled through pidfds (kernel 5.3). */
-MUST_CHECK enum status needs_pidfd(struct error *err);
+enum status needs_pidfd(struct error *err);
 /* A program on PATH, or by its path. `package` is where Debian has it; NULL: the user names it. */
-MUST_CHECK enum status needs_program(const char *name, const char *package, struct error *err);
+enum status needs_program(const char *name, const char *package, struct error *err);
 
 /*
  * PostgreSQL runs, and in a control group of its own that has that controller ("memory", "cpu",
  * "blkio"): one whose limits are not the whole host's, and not this agent's.
  */
-MUST_CHECK enum status needs_own_group(struct arena *arena, const struct fault_context *context,
-                                       const char *controller, const char **ret_group,
-                                       struct error *err);
+enum status needs_own_group(struct arena *arena, const struct fault_context *context,
+                            const char *controller, const char **ret_group, struct error *err);
 
 /* The same of any process; `what` names it in errors: "patroni". */
-MUST_CHECK enum status needs_group_of(struct arena *arena, pid_t pid, const char *what,
-                                      const char *controller, const char **ret_group,
-                                      struct error *err);
+enum status needs_group_of(struct arena *arena, pid_t pid, const char *what, const char *controller,
+                           const char **ret_group, struct error *err);
 
 /* fault.failure of one that takes its whole node away, whatever its parameters. */
 enum fault_failure failure_of_node(const struct fault_params *params);

@@ -12,7 +12,7 @@ struct networks {
     pid_t *items;
 };
 
-#define OWN_NETWORK ((struct networks){1, (pid_t[]){0}})
+#define OWN_NETWORK ((struct networks) {1, (pid_t[]) {0}})
 
 /*
  * The caller's, then each other one in which PostgreSQL, its HA manager, a DCS, a proxy or a pooler

@@ -34,25 +34,24 @@ bool process_word_has_postmaster(const char *word);
  * The processes of that choice, which run now; the postmaster first, then the oldest first. Of
  * the other classes all members are meant. STATUS_NOT_FOUND when there is none.
  */
-MUST_CHECK enum status process_choose(struct arena *arena, const char *data_directory,
-                                      const struct process_choice *choice,
-                                      struct pg_processes *ret_chosen, struct error *err);
+enum status process_choose(struct arena *arena, const char *data_directory,
+                           const struct process_choice *choice, struct pg_processes *ret_chosen,
+                           struct error *err);
 /* One of PROCESS_DAEMONS: no process of PostgreSQL. */
 bool process_word_is_daemon(const char *word);
 bool process_word_is_manager(const char *word);
 /* What a node lacks when these processes are killed, or else frozen: enum fault_impact. */
 unsigned process_word_impact(const char *word, bool killed);
 /* STATUS_UNSUPPORTED when this node cannot have such a process. */
-MUST_CHECK enum status process_word_needs(const struct fault_context *context, const char *word,
-                                          struct error *err);
+enum status process_word_needs(const struct fault_context *context, const char *word,
+                               struct error *err);
 /* For fault.supported of one that signals these processes. */
-MUST_CHECK enum status process_can_signal(const struct fault_context *context, const char *word,
-                                          struct error *err);
+enum status process_can_signal(const struct fault_context *context, const char *word,
+                               struct error *err);
 /* process_choose(), or every process of the daemon that the choice names. */
-MUST_CHECK enum status process_choose_on_node(struct arena *arena,
-                                              const struct fault_context *context,
-                                              const struct process_choice *choice,
-                                              struct pg_processes *ret_chosen, struct error *err);
+enum status process_choose_on_node(struct arena *arena, const struct fault_context *context,
+                                   const struct process_choice *choice,
+                                   struct pg_processes *ret_chosen, struct error *err);
 bool process_set_has(const struct pg_processes *set, struct process_id id);
 
 STRUCT(recorded_id, REQUIRED(BITS(31), pid, UNDO_NEEDS),
@@ -69,8 +68,8 @@ STRUCT(process_record, REQUIRED(TEXT, process, UNDO_PART), OPTIONAL(TEXT, daemon
 struct process_record process_record(const struct fault_context *context, const char *process,
                                      const struct pg_processes *set);
 /* The recorded processes, without their titles. STATUS_INVALID if any is damaged. */
-MUST_CHECK enum status process_set_read(struct arena *arena, const struct process_record *record,
-                                        struct pg_processes *ret_set, struct error *err);
+enum status process_set_read(struct arena *arena, const struct process_record *record,
+                             struct pg_processes *ret_set, struct error *err);
 /* For an undo: those that can be identified. SCHEMA_UNUSABLE if any other is left out. */
 enum schema_damage process_set_salvage(struct arena *arena, const struct process_record *record,
                                        struct pg_processes *ret_set);
@@ -78,8 +77,8 @@ enum schema_damage process_set_salvage(struct arena *arena, const struct process
  * `witness` of a fault with such a record: another node sees the death of a postmaster, since its
  * port refuses. Of anybody else, called `victim` in the text, it cannot tell.
  */
-MUST_CHECK enum status
-process_witness_death(const struct fault_context *context, const struct process_record *record,
-                      const char *victim, struct observation *ret_observation, struct error *err);
+enum status process_witness_death(const struct fault_context *context,
+                                  const struct process_record *record, const char *victim,
+                                  struct observation *ret_observation, struct error *err);
 
 #endif

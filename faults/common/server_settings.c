@@ -2,6 +2,7 @@
 #include "faults/common/server_settings.h"
 
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -60,7 +61,7 @@ static bool stops_standbys(const char *name, const char *value, const char *now)
                                         "max_wal_senders", "max_prepared_transactions",
                                         "max_locks_per_transaction"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (strcasecmp(name, names[i]) == 0)
             return strtoll(value, NULL, 10) > strtoll(now, NULL, 10);
     return false;

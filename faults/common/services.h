@@ -21,8 +21,8 @@ struct services {
 };
 
 /* Those that run now. `data_directory` may be NULL. */
-MUST_CHECK enum status services_find(struct arena *arena, const char *data_directory,
-                                     struct services *ret_services, struct error *err);
+enum status services_find(struct arena *arena, const char *data_directory,
+                          struct services *ret_services, struct error *err);
 /*
  * The settings of a drop-in with which it outlives a kill and an OOM kill, one a line; "" if it has
  * them. Restarting PostgreSQL's own unit is the business of the HA manager.

@@ -2,6 +2,7 @@
 #include "faults/common/setting_list.h"
 
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
@@ -50,7 +51,7 @@ enum status setting_list_check_name(const char *name, struct error *err)
         strspn(name, NAME_CHARACTERS) != length)
         return error_set(err, STATUS_INVALID, "settings: '%.64s' is not a valid setting name",
                          name);
-    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++)
+    for (size_t i = 0; i < countof(refused); i++)
         if (fnmatch(refused[i].pattern, name, FNM_CASEFOLD) == 0)
             return error_set(err, STATUS_INVALID, "settings: %s cannot be changed: %s", name,
                              refused[i].why);

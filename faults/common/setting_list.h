@@ -12,12 +12,12 @@
 #include "lib/base/error.h"
 
 /* [{"name", "value"}], at least one; STATUS_INVALID says which is wrong, and why. */
-MUST_CHECK enum status setting_list_parse(const char *text, json_t **ret_list, struct error *err);
+enum status setting_list_parse(const char *text, json_t **ret_list, struct error *err);
 
 typedef enum status setting_name_check(const char *name, struct error *err);
 /* The rule of setting_list_parse() for a name, and the same syntax with another rule. */
-MUST_CHECK enum status setting_list_check_name(const char *name, struct error *err);
-MUST_CHECK enum status setting_list_split(const char *text, setting_name_check *check_name,
-                                          json_t **ret_list, struct error *err);
+enum status setting_list_check_name(const char *name, struct error *err);
+enum status setting_list_split(const char *text, setting_name_check *check_name, json_t **ret_list,
+                               struct error *err);
 
 #endif

@@ -11,7 +11,6 @@
 #ifndef ORDEAL_FAULTS_TCP_PROBE_H
 #define ORDEAL_FAULTS_TCP_PROBE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -33,18 +32,18 @@ struct tcp_probe {
 };
 
 /* All at the same time. */
-MUST_CHECK enum status tcp_probe_all(struct tcp_probe *probes, size_t count, int timeout_ms,
-                                     struct error *err);
-MUST_CHECK enum status tcp_probe(const char *address, int port, int timeout_ms,
-                                 enum tcp_outcome *ret_outcome, struct error *err);
+enum status tcp_probe_all(struct tcp_probe *probes, size_t count, int timeout_ms,
+                          struct error *err);
+enum status tcp_probe(const char *address, int port, int timeout_ms, enum tcp_outcome *ret_outcome,
+                      struct error *err);
 /*
  * Does a PostgreSQL answer there? Connects and asks whether TLS is on offer, which a postmaster
  * answers with one byte before any authentication. *ret_answered is false when the connection or
  * the byte does not come within timeout_ms, which applies to each.
  */
-MUST_CHECK enum status tcp_probe_postgres(const char *address, int port, int timeout_ms,
-                                          enum tcp_outcome *ret_outcome, bool *ret_answered,
-                                          struct error *err);
+enum status tcp_probe_postgres(const char *address, int port, int timeout_ms,
+                               enum tcp_outcome *ret_outcome, bool *ret_answered,
+                               struct error *err);
 /* "silent", "unreachable", "refused", "connected" */
 const char *tcp_outcome_name(enum tcp_outcome outcome);
 /* Is the text an address in numbers, and of which family (AF_INET, AF_INET6; 0: it is none)? */

@@ -5,7 +5,6 @@
 
 #include <jansson.h>
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "faults/common/networks.h"
@@ -27,10 +26,9 @@ struct tcp_table {
 };
 
 /* Of the caller's namespace. */
-MUST_CHECK enum status tcp_table_read(struct arena *arena, struct tcp_table *ret_table,
-                                      struct error *err);
-MUST_CHECK enum status tcp_table_read_all(struct arena *arena, struct networks networks,
-                                          struct tcp_table *ret_table, struct error *err);
+enum status tcp_table_read(struct arena *arena, struct tcp_table *ret_table, struct error *err);
+enum status tcp_table_read_all(struct arena *arena, struct networks networks,
+                               struct tcp_table *ret_table, struct error *err);
 /* Is `address` (numeric, IPv4 or IPv6) the remote end? */
 bool tcp_socket_leads_to(const struct tcp_socket *socket, const char *address);
 void tcp_socket_remote_text(const struct tcp_socket *socket, char text[INET6_ADDRSTRLEN]);

@@ -44,15 +44,14 @@ struct ids_left {
 };
 
 /* Members are unknown with a connection string, and unlimited from PostgreSQL 19 on. */
-MUST_CHECK enum status id_space_read(PGconn *connection, const struct id_use *use,
-                                     int64_t deadline_ns, struct ids_left *ret_left,
-                                     struct error *err);
+enum status id_space_read(PGconn *connection, const struct id_use *use, int64_t deadline_ns,
+                          struct ids_left *ret_left, struct error *err);
 /* STATUS_UNSUPPORTED if too few are left. */
-MUST_CHECK enum status id_space_check(const struct id_use *use, const struct ids_left *left,
-                                      struct error *err);
+enum status id_space_check(const struct id_use *use, const struct ids_left *left,
+                           struct error *err);
 /* Both, for fault.supported. A primary that does not answer now is no reason not to try later. */
-MUST_CHECK enum status id_space_supported(const struct fault_context *context,
-                                          const struct id_use *use, struct error *err);
+enum status id_space_supported(const struct fault_context *context, const struct id_use *use,
+                               struct error *err);
 /* "1% of the transaction IDs" when about that share has gone since `start`; otherwise NULL. */
 const char *id_space_spent(struct arena *arena, const struct id_use *use,
                            const struct ids_left *start, const struct ids_left *now);

@@ -25,7 +25,7 @@ struct memory_watch {
 };
 
 /* `watch` and what its server points to must live as long. */
-MUST_CHECK enum status memory_watch_start(struct memory_watch *watch, struct error *err);
+enum status memory_watch_start(struct memory_watch *watch, struct error *err);
 /* To look once more; false: it still looks, and is let alone. */
 bool memory_watch_ask(struct memory_watch *watch);
 /* False: there is nothing new. Never waits. */

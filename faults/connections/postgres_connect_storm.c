@@ -463,11 +463,10 @@ static const struct fault_ramp ramps[] = {
     {0},
 };
 
-static unsigned causes(const struct fault_params *params, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *)
 {
     enum { STORM_CLIENTS = 10 }; /* fewer measure a login */
 
-    (void) numbers;
     return clients_of(params) >= STORM_CLIENTS ? CAUSES_CONNECTION_STORM : 0;
 }
 

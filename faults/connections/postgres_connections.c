@@ -4,6 +4,7 @@
  * server.
  */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/connections/ramp.h"
@@ -12,7 +13,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/fork_failure.h"
 
-_Static_assert((int) RAMP_NUMBERS <= (int) BURDEN_NUMBERS, "the rows do not fit on the board");
+static_assert((int) RAMP_NUMBERS <= (int) BURDEN_NUMBERS, "the rows do not fit on the board");
 
 enum {
     DURATION_MAX_MS = 3600000,
@@ -227,7 +228,7 @@ static const struct {
                 {"own", "of private memory", RAMP_OWN},
                 {"page_tables", NULL, RAMP_PAGE_TABLES}};
 
-enum { MEASURES = sizeof measures / sizeof measures[0] };
+enum { MEASURES = countof(measures) };
 
 static json_t *each_json(const int64_t *more, const int64_t *less)
 {
@@ -239,9 +240,8 @@ static json_t *each_json(const int64_t *more, const int64_t *less)
     return each;
 }
 
-static json_t *numbers_json(const struct fault_params *params, const int64_t *numbers)
+static json_t *numbers_json(const struct fault_params *, const int64_t *numbers)
 {
-    (void) params;
     const int64_t *top = find_row(numbers, RAMP_STEP), *closed = find_row(numbers, RAMP_CLOSED);
 
     return json_pack("{s:I, s:I, s:I, s:I, s:b, s:b, s:o, s:o, s:o, s:o}", "open",

@@ -3,6 +3,7 @@
 
 #include <math.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -309,7 +310,7 @@ static void do_phases(struct climb *climb)
     } phases[] = {
         {RAMP_IDLE, NULL}, {RAMP_SELECT, "SELECT 1"}, {RAMP_CATALOG, climb->ramp->catalog}};
 
-    for (size_t i = 0; i < sizeof phases / sizeof phases[0]; i++) {
+    for (size_t i = 0; i < countof(phases); i++) {
         if (!ask_all(climb, phases[i].question))
             return;
         hold(climb, phases[i].phase);
@@ -350,7 +351,7 @@ static enum ramp_state release(struct climb *climb, const struct server_memory *
  * Nobody comes back to a server that crashed. The proof of that may come late, and all who were
  * there hear how it ended, unless it never says a word.
  */
-static _Noreturn void stay(struct climb *climb, enum ramp_state state)
+[[noreturn]] static void stay(struct climb *climb, enum ramp_state state)
 {
     struct memory_sight sight;
     int64_t leave_ns = INT64_MAX;

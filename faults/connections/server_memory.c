@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "faults/connections/server_memory.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -89,7 +90,7 @@ static bool find_group(const char *text, const char *file, char path[PATH_SIZE])
         const char *mark, *root;
     } versions[] = {{":memory:", "/sys/fs/cgroup/memory"}, {"0::", "/sys/fs/cgroup"}};
 
-    for (size_t i = 0; i < sizeof versions / sizeof versions[0]; i++) {
+    for (size_t i = 0; i < countof(versions); i++) {
         const char *at = strstr(text, versions[i].mark);
         if (at == NULL)
             continue;

@@ -11,7 +11,6 @@
 #ifndef ORDEAL_FAULTS_SERVER_WATCH_H
 #define ORDEAL_FAULTS_SERVER_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "faults/database.h"

@@ -96,8 +96,7 @@ struct storm_counts {
 
 struct storm;
 /* `plan` and what it points to must live as long. Raises this process's limit of open files. */
-MUST_CHECK enum status storm_new(const struct storm_plan *plan, struct storm **ret_storm,
-                                 struct error *err);
+enum status storm_new(const struct storm_plan *plan, struct storm **ret_storm, struct error *err);
 void storm_free(struct storm *storm); /* closes everything; NULL is allowed */
 /* Do what is to be done until then. */
 void storm_turn(struct storm *storm, int64_t until_ns);
@@ -127,6 +126,6 @@ void storm_trickle(struct storm *storm, const char *sql, double rate);
 /* STORM_WORK: how often that work was done. */
 int64_t storm_worked(const struct storm *storm, size_t work);
 /* STATUS_UNSUPPORTED: this process may not have so many files open. */
-MUST_CHECK enum status storm_can_open(size_t clients, struct error *err);
+enum status storm_can_open(size_t clients, struct error *err);
 
 #endif

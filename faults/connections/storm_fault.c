@@ -59,10 +59,9 @@ enum status storm_fit_url(struct storm_route route, int64_t *first, int64_t *sec
     return STATUS_OK;
 }
 
-enum status storm_prepare(const struct fault_context *context, const struct fault_params *params,
+enum status storm_prepare(const struct fault_context *context, const struct fault_params *,
                           struct undo_record *record, struct error *err)
 {
-    (void) params;
     return burden_record(context, BURDEN_NODE, &record->burden, err);
 }
 

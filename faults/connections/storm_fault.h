@@ -20,7 +20,7 @@
                  .help = "port on the database hosts; by default storms use the endpoint, and "    \
                          "stress workloads the primary")
 
-#define STORM_ROUTE(params) ((struct storm_route){.tls = (params)->tls, .port = (params)->port})
+#define STORM_ROUTE(params) ((struct storm_route) {.tls = (params)->tls, .port = (params)->port})
 
 /* Where the undo of a stress drops its schema. */
 STRUCT(stress_database, REQUIRED(TEXT, name, UNDO_NEEDS), REQUIRED(BITS(16), port, UNDO_NEEDS),
@@ -34,18 +34,17 @@ RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), OPTIONAL(A(stress_database), dat
  * For fault.supported, with a plan that has been aimed: may one process have so many files open,
  * and has the node as many ports for one of the servers? All clients may come to one.
  */
-MUST_CHECK enum status storm_can_hold(const struct storm_plan *plan, struct error *err);
+enum status storm_can_hold(const struct storm_plan *plan, struct error *err);
 /* For fault.supported, of clients that run a query of the user's own, which may write. */
-MUST_CHECK enum status storm_can_write(const struct fault_context *context, struct error *err);
+enum status storm_can_write(const struct fault_context *context, struct error *err);
 /* For fault.fit_url: STATUS_UNSUPPORTED if the condition holds. `what` names the parameter. */
-MUST_CHECK enum status storm_refuse_url(bool condition, const char *what, const char *why,
-                                        struct error *err);
+enum status storm_refuse_url(bool condition, const char *what, const char *why, struct error *err);
 /*
  * For fault.fit_url: lowers the parameters `first` and `second` (or NULL), which count sessions, in
  * proportion, and neither to 0. `fixed` is the number of the fault's other clients.
  */
-MUST_CHECK enum status storm_fit_url(struct storm_route route, int64_t *first, int64_t *second,
-                                     int64_t fixed, int64_t connections, struct error *err);
+enum status storm_fit_url(struct storm_route route, int64_t *first, int64_t *second, int64_t fixed,
+                          int64_t connections, struct error *err);
 /* fault.prepare and fault.undo. The descriptor's params_key is "params". */
 enum status storm_prepare(const struct fault_context *context, const struct fault_params *params,
                           struct undo_record *record, struct error *err);
@@ -55,9 +54,8 @@ enum status storm_undo(const struct fault_context *context, const struct undo_re
  * For fault.observe: the numbers of the process as they are now. When it is gone, the observation
  * is complete: EFFECT_ABSENT.
  */
-MUST_CHECK enum status storm_read_board(const struct undo_record *record,
-                                        int64_t ret_numbers[BURDEN_NUMBERS],
-                                        struct observation *ret_observation, struct error *err);
+enum status storm_read_board(const struct undo_record *record, int64_t ret_numbers[BURDEN_NUMBERS],
+                             struct observation *ret_observation, struct error *err);
 
 /* The clients of one fault, as its parameters describe them. */
 struct storm_clients {
@@ -78,18 +76,16 @@ struct storm_fault {
 };
 
 /* fault.supported, fault.inject and fault.observe of such a fault. */
-MUST_CHECK enum status storm_fault_supported(const struct storm_fault *fault,
-                                             const struct fault_context *context,
-                                             const struct fault_params *params,
-                                             struct storm_route route, struct error *err);
-MUST_CHECK enum status storm_fault_inject(const struct storm_fault *fault,
-                                          const struct fault_context *context,
-                                          const struct undo_record *record,
-                                          struct storm_route route, struct error *err);
-MUST_CHECK enum status storm_fault_observe(const struct storm_fault *fault,
-                                           const struct fault_params *params,
-                                           const struct undo_record *record,
-                                           struct observation *ret_observation, struct error *err);
+enum status storm_fault_supported(const struct storm_fault *fault,
+                                  const struct fault_context *context,
+                                  const struct fault_params *params, struct storm_route route,
+                                  struct error *err);
+enum status storm_fault_inject(const struct storm_fault *fault, const struct fault_context *context,
+                               const struct undo_record *record, struct storm_route route,
+                               struct error *err);
+enum status storm_fault_observe(const struct storm_fault *fault, const struct fault_params *params,
+                                const struct undo_record *record,
+                                struct observation *ret_observation, struct error *err);
 
 /* For a ramp of `wanted` sessions that stay open. */
 void storm_evaluate_sessions(struct fault_level *level, double wanted);

@@ -5,6 +5,7 @@
 #include <netdb.h>
 #include <netinet/in.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -180,7 +181,7 @@ const char *storm_if_we_die(struct arena *arena, int version, const char *before
                     {"client_connection_check_interval=500", 14}};
     const char *text = "";
 
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+    for (size_t i = 0; i < countof(settings); i++)
         if (version >= settings[i].since)
             text = arena_printf(arena, "%s%s%s%s", text, before, settings[i].setting, after);
     return text;
@@ -327,7 +328,7 @@ static void publish_latency(const struct storm_counts *counts, _Atomic int64_t *
         double percent;
     } shown[] = {{STORM_FASTEST_US, 0}, {STORM_P50_US, 50}, {STORM_P90_US, 90}, {STORM_P99_US, 99}};
 
-    for (size_t i = 0; i < sizeof shown / sizeof shown[0]; i++)
+    for (size_t i = 0; i < countof(shown); i++)
         atomic_store(&numbers[shown[i].number],
                      (int64_t) histogram_percentile(&counts->latency, shown[i].percent));
     atomic_store(&numbers[STORM_SLOWEST_US], (int64_t) counts->slowest_us);
@@ -358,7 +359,7 @@ static void publish_counts(const struct storm_counts *counts, _Atomic int64_t *n
                 {STORM_MOST_MS, since_ms(counts->most_ns)},
                 {STORM_FULL_MS, counts->full_ns > 0 ? since_ms(counts->full_ns) : -1}};
 
-    for (size_t i = 0; i < sizeof told / sizeof told[0]; i++)
+    for (size_t i = 0; i < countof(told); i++)
         atomic_store(&numbers[told[i].number], told[i].value);
     storm_publish_errors(counts, &numbers[STORM_FIRST_ERROR]);
     publish_latency(counts, numbers);

@@ -87,8 +87,8 @@ struct storm_target storm_target_read(struct arena *arena, const struct fault_co
  * Fill hosts and login of a plan; the texts live as long as the arena. Fails where the storm could
  * not begin: a name without an address, a password that cannot be read, a CA file that is none.
  */
-MUST_CHECK enum status storm_aim(struct arena *arena, const struct storm_target *target,
-                                 struct storm_plan *plan, struct error *err);
+enum status storm_aim(struct arena *arena, const struct storm_target *target,
+                      struct storm_plan *plan, struct error *err);
 /*
  * Settings of a session, each as NAME=VALUE between `before` and `after`. With them a server of
  * that major version ends the sessions of a node that is gone within a quarter of a minute, and

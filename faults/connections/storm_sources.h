@@ -23,7 +23,7 @@ size_t storm_sources(const struct sockaddr_storage *server, struct sockaddr_stor
  * Have these addresses as many ports for that server? STATUS_UNSUPPORTED: no. What cannot be found
  * out is no reason to refuse.
  */
-MUST_CHECK enum status storm_has_ports(const struct sockaddr_storage *server, size_t clients,
-                                       struct error *err);
+enum status storm_has_ports(const struct sockaddr_storage *server, size_t clients,
+                            struct error *err);
 
 #endif

@@ -43,11 +43,10 @@ static enum status prepare(const struct fault_context *context, const struct fau
 }
 
 /* The first of them is the parent of the others. */
-static int burn(void *argument, struct burden_board *board)
+static int burn(void *argument, struct burden_board *)
 {
     int64_t workers = *(const int64_t *) argument;
 
-    (void) board;
     while (--workers > 0 && fork() > 0)
         continue;
     for (volatile uint64_t turns = 0; turns < UINT64_MAX; turns = turns + 1)
@@ -118,13 +117,12 @@ static enum status measure_workers(const struct undo_record *record, struct burn
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     size_t workers = (size_t) record->workers;
     struct burning seen = {0};
 
-    (void) context;
     TRY(measure_workers(record, &seen, err));
     if (seen.alive == 0 && burden_ended_with_server(&record->burden)) {
         observation_set(ret_observation, EFFECT_ABSENT, json_pack("{s:b}", "over", true),

@@ -27,13 +27,12 @@ STRUCT(recorded_quota, EMBEDDED(group_settings, cgroup, UNDO_NEEDS), REQUIRED(IN
 RECORD(REQUIRED(A(recorded_quota), quota, UNDO_NEEDS), REQUIRED(REAL, percent),
        REQUIRED(INT, throttled_before), REQUIRED(BITS(62), throttled_us_before));
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *group = NULL;
 
-    (void) params;
     return needs_own_group(arena, context, "cpu", &group, err);
 }
 
@@ -101,17 +100,15 @@ static enum status prepare(const struct fault_context *context, const struct fau
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
-static enum status inject(const struct fault_context *context, const struct undo_record *record,
+static enum status inject(const struct fault_context *, const struct undo_record *record,
                           struct error *err)
 {
-    (void) context;
     return group_settings_apply(&record->quota.cgroup, err);
 }
 
-static enum status undo(const struct fault_context *context, const struct undo_record *record,
+static enum status undo(const struct fault_context *, const struct undo_record *record,
                         struct error *err)
 {
-    (void) context;
     return group_settings_restore(&record->quota.cgroup, err);
 }
 

@@ -9,7 +9,6 @@
 #ifndef ORDEAL_FAULTS_DISK_H
 #define ORDEAL_FAULTS_DISK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/ioctl.h>
 
@@ -26,27 +25,26 @@
  * system is mounted just there: the folder below belongs to another one, in most cases the root's,
  * and that would be frozen or ended in its place.
  */
-MUST_CHECK enum status disk_open(const char *point, int *ret_fd, struct error *err);
+enum status disk_open(const char *point, int *ret_fd, struct error *err);
 
 /*
  * Ends a file system under whoever uses it: xfs_fs.h's XFS_IOC_GOINGDOWN, the same number as
  * EXT4_IOC_SHUTDOWN; 2: without writing its log first.
  */
 #define DISK_GOING_DOWN _IOR('X', 125, uint32_t)
-#define DISK_NO_LOG_FLUSH UINT32_C(2)
+constexpr uint32_t DISK_NO_LOG_FLUSH = 2;
 /* Does that to the file system of an open directory; `point` is for messages. */
-MUST_CHECK enum status disk_shut_down(int fd, const char *point, struct error *err);
+enum status disk_shut_down(int fd, const char *point, struct error *err);
 
 /*
  * Finds a volume. STATUS_UNSUPPORTED when this node has none of that name, it is not
  * mounted, or it lies on the root file system and `root_allowed` is false.
  */
-MUST_CHECK enum status disk_choose(const struct fault_context *context, const char *name,
-                                   bool root_allowed, const struct fault_volume **ret_volume,
-                                   struct error *err);
+enum status disk_choose(const struct fault_context *context, const char *name, bool root_allowed,
+                        const struct fault_volume **ret_volume, struct error *err);
 /* `touches` of a fault: all of the file system on which the volume lies. */
-MUST_CHECK enum status disk_touches(const struct fault_context *context, const char *name,
-                                    json_t *paths, struct error *err);
+enum status disk_touches(const struct fault_context *context, const char *name, json_t *paths,
+                         struct error *err);
 /* Defines touches() for a fault with DISK_PARAM_VOLUME. */
 #define DISK_TOUCHES                                                                               \
     static enum status touches(const struct fault_context *context,                                \
@@ -56,13 +54,13 @@ MUST_CHECK enum status disk_touches(const struct fault_context *context, const c
         return disk_touches(context, params->volume, paths, err);                                  \
     }
 /* STATUS_UNSUPPORTED for a file system of none of these types (NULL ends them). */
-MUST_CHECK enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
-                                       const char *what_cannot_be_done, struct error *err);
+enum status disk_check_type(const struct fault_volume *volume, const char *const *types,
+                            const char *what_cannot_be_done, struct error *err);
 /* The mount on which a path lies; in the arena. */
-MUST_CHECK enum status disk_find_mount(struct arena *arena, const char *path,
-                                       struct mount_entry *ret_mount, struct error *err);
+enum status disk_find_mount(struct arena *arena, const char *path, struct mount_entry *ret_mount,
+                            struct error *err);
 /* The point of another mount that lies below this one or shows the same device; NULL: none. */
-MUST_CHECK enum status disk_find_dependent(struct arena *arena, const struct mount_entry *mount,
-                                           const char **ret_point, struct error *err);
+enum status disk_find_dependent(struct arena *arena, const struct mount_entry *mount,
+                                const char **ret_point, struct error *err);
 
 #endif

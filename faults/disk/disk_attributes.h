@@ -10,9 +10,9 @@
 #include "lib/schema/schema.h"
 
 /* Of the open directory: each name with its value in hexadecimal. `path` is for messages. */
-MUST_CHECK enum status disk_attributes_read(struct arena *arena, int fd, const char *path,
-                                            struct values *ret_attributes, struct error *err);
-MUST_CHECK enum status disk_attributes_restore(int fd, const char *path, struct values attributes,
-                                               struct error *err);
+enum status disk_attributes_read(struct arena *arena, int fd, const char *path,
+                                 struct values *ret_attributes, struct error *err);
+enum status disk_attributes_restore(int fd, const char *path, struct values attributes,
+                                    struct error *err);
 
 #endif

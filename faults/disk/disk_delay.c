@@ -73,17 +73,15 @@ static const char *delay_params(struct arena *arena, const char *linear,
                         delay_of(record, DISK_WRITE), linear, delay_of(record, DISK_FLUSH));
 }
 
-static enum status inject(const struct fault_context *context, const struct undo_record *record,
+static enum status inject(const struct fault_context *, const struct undo_record *record,
                           struct error *err)
 {
-    (void) context;
     return disk_table_replace(&record->layer, delay_params, record, err);
 }
 
-static enum status undo(const struct fault_context *context, const struct undo_record *record,
+static enum status undo(const struct fault_context *, const struct undo_record *record,
                         struct error *err)
 {
-    (void) context;
     return disk_table_restore(&record->layer, err);
 }
 
@@ -158,10 +156,9 @@ static void measure_all(const struct undo_record *record, struct observation *ob
                     (long long) record->delay_ms, buffer_text(&text));
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    (void) context;
     TRY(disk_table_observe(&record->layer, ret_observation, err));
     if (ret_observation->effect == EFFECT_ACTIVE)
         measure_all(record, ret_observation);

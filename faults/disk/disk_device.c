@@ -5,6 +5,7 @@
 #include <glob.h>
 #include <limits.h>
 #include <linux/loop.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -83,7 +84,7 @@ bool disk_device_exists(const char *sysfs, const char *device)
 const struct disk_mark *disk_device_mark(struct arena *arena, const char *sysfs, const char *device)
 {
     char folder[PATH_MAX], text[NAME_MAX_BYTES];
-    size_t i = 0, count = sizeof marks / sizeof marks[0];
+    size_t i = 0, count = countof(marks);
 
     if (!disk_device_directory(sysfs, device, folder))
         return NULL;
@@ -141,7 +142,7 @@ bool disk_name_can_change(const char *name)
 {
     static const char *const others[] = {"/dev/mapper/", "/dev/disk/", "/dev/loop", "/dev/zram"};
 
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+    for (size_t i = 0; i < countof(others); i++)
         if (strncmp(name, others[i], strlen(others[i])) == 0)
             return false;
     return strncmp(name, "/dev/", strlen("/dev/")) == 0;

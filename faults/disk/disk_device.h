@@ -10,7 +10,6 @@
 
 #include <jansson.h>
 #include <limits.h>
-#include <stdbool.h>
 
 #include "faults/tables.h"
 #include "lib/base/arena.h"

@@ -102,10 +102,9 @@ static const char *flakey_params(struct arena *arena, const char *linear,
     return arena_printf(arena, "%s 0 1 %s", linear, features);
 }
 
-static enum status inject(const struct fault_context *context, const struct undo_record *record,
+static enum status inject(const struct fault_context *, const struct undo_record *record,
                           struct error *err)
 {
-    (void) context;
     return disk_table_replace(&record->layer, flakey_params, record, err);
 }
 
@@ -176,10 +175,9 @@ static enum status observe_file_system(const struct undo_record *record,
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    (void) context;
     TRY(disk_table_observe(&record->layer, ret_observation, err));
     if (ret_observation->effect == EFFECT_ABSENT)
         return observe_file_system(record, ret_observation, err);
@@ -188,9 +186,8 @@ static enum status observe(const struct fault_context *context, const struct und
     return STATUS_OK;
 }
 
-static unsigned causes(const struct fault_params *params, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *)
 {
-    (void) numbers;
     return choice_is(params->operations, "all") ? CAUSES_DRIVE_FAILURE : 0;
 }
 

@@ -26,7 +26,7 @@
 #include "lib/base/kill_point.h"
 #include "lib/base/owned.h"
 
-#define MIB (INT64_C(1024) * 1024)
+static constexpr int64_t MIB = INT64_C(1024) * 1024;
 
 enum {
     FILL_MS = 30000, /* what is not filled by then is seen to be partial */
@@ -353,10 +353,9 @@ static enum status remove_folder(const struct undo_record *record, struct error 
 
 /* The record is closed after this: a power cut must not bring back what nobody would remove then.
  */
-static enum status undo(const struct fault_context *context, const struct undo_record *record,
+static enum status undo(const struct fault_context *, const struct undo_record *record,
                         struct error *err)
 {
-    (void) context;
     TRY(check_folder(record, err));
     TRY(remove_folder(record, err));
     if (record->path[0] == '\0')
@@ -391,13 +390,12 @@ static void describe(const struct undo_record *record, const struct room *room, 
                         ours ? "" : ", and no fill files");
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     struct room room = {0};
     struct stat info;
 
-    (void) context;
     TRY(check_folder(record, err));
     TRY(read_room(record, &room, err));
     bool ours = lstat(record->folder, &info) == 0;

@@ -96,13 +96,12 @@ static enum status inject(const struct fault_context *context, const struct undo
 }
 
 /* EINVAL: it is not frozen. A volume that is not there any more took its freeze along. */
-static enum status undo(const struct fault_context *context, const struct undo_record *record,
+static enum status undo(const struct fault_context *, const struct undo_record *record,
                         struct error *err)
 {
     const char *path = record->path;
     OWNED_FD int fd = -1;
 
-    (void) context;
     if (record->layer != NULL) /* first, since a thaw writes to the device */
         TRY(disk_table_resume(record->layer, err));
     enum status status = disk_open(path, &fd, err);
@@ -114,14 +113,13 @@ static enum status undo(const struct fault_context *context, const struct undo_r
 
 /* ---- observe ---- */
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     const char *path = record->path, *volume = record->volume;
     struct disk_state state;
     int64_t read_ms = 0;
 
-    (void) context;
     TRY(disk_look_frozen(path, &state, err));
     if (state.health == DISK_HANGS && record->layer != NULL)
         TRY(disk_try_read(record->layer->device, &read_ms, err));
@@ -138,9 +136,8 @@ static enum status observe(const struct fault_context *context, const struct und
     return STATUS_OK;
 }
 
-static enum fault_failure failure(const struct fault_params *params)
+static enum fault_failure failure(const struct fault_params *)
 {
-    (void) params;
     return FAILURE_HANG;
 }
 

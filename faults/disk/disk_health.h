@@ -25,13 +25,11 @@ struct disk_state {
 };
 
 /* `point`: where the volume is mounted. */
-MUST_CHECK enum status disk_look(const char *point, struct disk_state *ret_state,
-                                 struct error *err);
+enum status disk_look(const char *point, struct disk_state *ret_state, struct error *err);
 /* The same for a volume that a fault has frozen: a short wait already counts as a hang. */
-MUST_CHECK enum status disk_look_frozen(const char *point, struct disk_state *ret_state,
-                                        struct error *err);
+enum status disk_look_frozen(const char *point, struct disk_state *ret_state, struct error *err);
 /* For how long a direct read of the device, such as "253:4", hung; 0: it ended. */
-MUST_CHECK enum status disk_try_read(const char *device, int64_t *ret_hung_ms, struct error *err);
+enum status disk_try_read(const char *device, int64_t *ret_hung_ms, struct error *err);
 /* "answers", "takes no writes" ... */
 const char *disk_health_text(enum disk_health health);
 

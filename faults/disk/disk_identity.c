@@ -2,6 +2,7 @@
 #include "faults/disk/disk_identity.h"
 
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
@@ -34,7 +35,7 @@ enum status disk_identify(const char *device, const char *type, struct disk_iden
 {
     OWNED_FD int fd = open(device, O_RDONLY | O_CLOEXEC);
     uint8_t head[HEAD_SIZE];
-    size_t i = 0, count = sizeof layouts / sizeof layouts[0];
+    size_t i = 0, count = countof(layouts);
 
     *ret_identity = (struct disk_identity){0};
     if (fd < 0 || pread(fd, head, sizeof head, 0) != sizeof head)

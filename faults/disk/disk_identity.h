@@ -15,7 +15,7 @@ struct disk_identity {
 };
 
 /* `type`: "xfs" or "ext4". */
-MUST_CHECK enum status disk_identify(const char *device, const char *type,
-                                     struct disk_identity *ret_identity, struct error *err);
+enum status disk_identify(const char *device, const char *type, struct disk_identity *ret_identity,
+                          struct error *err);
 
 #endif

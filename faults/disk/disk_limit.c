@@ -73,17 +73,15 @@ static enum status supported(const struct fault_context *context, const struct f
 
 /* --- inject and undo ------------------------------------------------------------------------- */
 
-static enum status inject(const struct fault_context *context, const struct undo_record *record,
+static enum status inject(const struct fault_context *, const struct undo_record *record,
                           struct error *err)
 {
-    (void) context;
     return disk_limits_apply(&record->limits, err);
 }
 
-static enum status undo(const struct fault_context *context, const struct undo_record *record,
+static enum status undo(const struct fault_context *, const struct undo_record *record,
                         struct error *err)
 {
-    (void) context;
     return disk_limits_restore(&record->limits, err);
 }
 

@@ -39,16 +39,15 @@ void disk_limits_add_disk(const char *sysfs, const char *device, json_t *disks);
  * Changes nothing. `group` is that of the controller "blkio"; `per_second` 0: as many as before. A
  * limit that is tighter already stays.
  */
-MUST_CHECK enum status disk_limits_record(struct arena *arena, const char *group,
-                                          const json_t *disks,
-                                          const int64_t per_second[DISK_LIMITS],
-                                          struct disk_limits *record, struct error *err);
-MUST_CHECK enum status disk_limits_apply(const struct disk_limits *record, struct error *err);
+enum status disk_limits_record(struct arena *arena, const char *group, const json_t *disks,
+                               const int64_t per_second[DISK_LIMITS], struct disk_limits *record,
+                               struct error *err);
+enum status disk_limits_apply(const struct disk_limits *record, struct error *err);
 /*
  * Restores only the limits that are still in force. After a boot there are none, and a number may
  * be another disk's, or no disk's. Skips what is damaged.
  */
-MUST_CHECK enum status disk_limits_restore(const struct disk_limits *record, struct error *err);
+enum status disk_limits_restore(const struct disk_limits *record, struct error *err);
 /*
  * How much a limit was felt: what a disk did for the group since the record, and what it might have
  * done. Of several disks that which did most. A group that waits for it all the time comes to as
@@ -57,12 +56,12 @@ MUST_CHECK enum status disk_limits_restore(const struct disk_limits *record, str
 struct disk_use {
     int64_t done, allowed, elapsed_ms;
 };
-MUST_CHECK enum status disk_limits_use(const struct disk_limits *record, enum disk_limit limit,
-                                       struct disk_use *ret_use, struct error *err);
+enum status disk_limits_use(const struct disk_limits *record, enum disk_limit limit,
+                            struct disk_use *ret_use, struct error *err);
 /* The group had to wait for the disk for at least half of the time. */
 bool disk_use_is_throttled(const struct disk_use *use);
 /* Adds its settings to what was seen of others. */
-MUST_CHECK enum status disk_limits_observe(const struct disk_limits *record,
-                                           struct group_settings_seen *seen, struct error *err);
+enum status disk_limits_observe(const struct disk_limits *record, struct group_settings_seen *seen,
+                                struct error *err);
 
 #endif

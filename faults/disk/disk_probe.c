@@ -49,7 +49,7 @@ static int open_device(const char *device)
 int disk_probe(const char *device, const char *path, enum disk_operation operation,
                int64_t *ret_latency_ns)
 {
-    _Alignas(BLOCK_BYTES) char block[BLOCK_BYTES] = {0};
+    alignas(BLOCK_BYTES) char block[BLOCK_BYTES] = {0};
     OWNED_FD int fd = operation == DISK_WRITE
                           ? open(path, O_TMPFILE | O_WRONLY | O_DIRECT | O_CLOEXEC, 0600)
                           : open_device(device);

@@ -7,7 +7,6 @@
 #ifndef ORDEAL_FAULTS_DISK_PROBE_H
 #define ORDEAL_FAULTS_DISK_PROBE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum disk_operation { DISK_READ, DISK_WRITE, DISK_FLUSH, DISK_OPERATIONS };

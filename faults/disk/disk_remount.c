@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <linux/loop.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -351,7 +352,7 @@ static unsigned long sort_options(struct arena *arena, const char *options, stru
     unsigned long flags = 0;
 
     for (char *word; (word = strsep(&rest, ",")) != NULL;) {
-        size_t i = 0, count = sizeof words / sizeof words[0];
+        size_t i = 0, count = countof(words);
         while (i < count && strcmp(words[i].word, word) != 0)
             i++;
         if (i < count)

@@ -79,10 +79,9 @@ static enum status trigger(const char *folder, const char *file, struct error *e
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const struct undo_record *record,
+static enum status inject(const struct fault_context *, const struct undo_record *record,
                           struct error *err)
 {
-    (void) context;
     TRY(disk_remount_check_mark(&record->mount, err));
     TRY(trigger(record->controller, "remove", err));
     KILL_POINT("inside-inject");
@@ -117,12 +116,11 @@ static enum status undo(const struct fault_context *context, const struct undo_r
     return disk_mount_again(&record->mount, err);
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     const char *controller = record->controller;
 
-    (void) context;
     /* a boot has searched the bus, and may have given the controller another address */
     if (access(controller, F_OK) == 0 || !disk_remount_is_this_boot(&record->mount))
         return disk_remount_observe(&record->mount, ret_observation, err);

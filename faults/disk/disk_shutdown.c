@@ -30,12 +30,11 @@ static enum status supported(const struct fault_context *context, const struct f
     return prepare(context, params, &(struct undo_record){0}, err);
 }
 
-static enum status inject(const struct fault_context *context, const struct undo_record *record,
+static enum status inject(const struct fault_context *, const struct undo_record *record,
                           struct error *err)
 {
     OWNED_FD int fd = -1;
 
-    (void) context;
     TRY(disk_open(record->mount.path, &fd, err));
     TRY(disk_shut_down(fd, record->mount.path, err));
     KILL_POINT("inside-inject");
@@ -48,17 +47,14 @@ static enum status undo(const struct fault_context *context, const struct undo_r
     return disk_remount(&record->mount, context->deadline_ns, err);
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    (void) context;
     return disk_remount_observe(&record->mount, ret_observation, err);
 }
 
-unsigned disk_shutdown_causes(const struct fault_params *params, const json_t *numbers)
+unsigned disk_shutdown_causes(const struct fault_params *, const json_t *)
 {
-    (void) params;
-    (void) numbers;
     return CAUSES_DRIVE_FAILURE;
 }
 

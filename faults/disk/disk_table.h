@@ -27,21 +27,19 @@ STRUCT(disk_table, REQUIRED(TEXT, boot_id, .filled = true, UNDO_NEEDS), REQUIRED
  * STATUS_REFUSED while another program is changing the device. With the target "", any layer will
  * do, and the record is for disk_table_suspend().
  */
-MUST_CHECK enum status disk_table_record(struct arena *arena, const struct fault_volume *volume,
-                                         const char *target, struct disk_table *record,
-                                         struct error *err);
-MUST_CHECK enum status disk_table_replace(const struct disk_table *table, disk_table_params *params,
-                                          const struct undo_record *record, struct error *err);
+enum status disk_table_record(struct arena *arena, const struct fault_volume *volume,
+                              const char *target, struct disk_table *record, struct error *err);
+enum status disk_table_replace(const struct disk_table *table, disk_table_params *params,
+                               const struct undo_record *record, struct error *err);
 /* Does the device's live table have the fault's target? */
-MUST_CHECK enum status disk_table_is_live(const struct disk_table *record, bool *ret_live,
-                                          struct error *err);
+enum status disk_table_is_live(const struct disk_table *record, bool *ret_live, struct error *err);
 /* Leaves the device resumed, with no table of the fault. Fine when it has none. */
-MUST_CHECK enum status disk_table_restore(const struct disk_table *record, struct error *err);
+enum status disk_table_restore(const struct disk_table *record, struct error *err);
 /* Active: the fault's table is live. Partial: loaded only, modified, or the device is suspended. */
-MUST_CHECK enum status disk_table_observe(const struct disk_table *record,
-                                          struct observation *ret_observation, struct error *err);
-MUST_CHECK enum status disk_table_suspend(const struct disk_table *record, struct error *err);
+enum status disk_table_observe(const struct disk_table *record, struct observation *ret_observation,
+                               struct error *err);
+enum status disk_table_suspend(const struct disk_table *record, struct error *err);
 /* Fine when it is not suspended. */
-MUST_CHECK enum status disk_table_resume(const struct disk_table *record, struct error *err);
+enum status disk_table_resume(const struct disk_table *record, struct error *err);
 
 #endif

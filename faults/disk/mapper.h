@@ -11,7 +11,6 @@
 #define ORDEAL_FAULTS_MAPPER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "lib/base/arena.h"
@@ -30,23 +29,23 @@ bool mapper_has_target(const char *target);
 /* "253:4", as mountinfo and tables name a device; 0 for any other text. */
 dev_t mapper_number(const char *device);
 /* STATUS_NOT_FOUND when it is not a device of device-mapper. */
-MUST_CHECK enum status mapper_read(struct arena *arena, dev_t number,
-                                   struct mapper_device *ret_device, struct error *err);
+enum status mapper_read(struct arena *arena, dev_t number, struct mapper_device *ret_device,
+                        struct error *err);
 /* Makes the table the inactive one. */
-MUST_CHECK enum status mapper_load(dev_t number, const json_t *table, struct error *err);
+enum status mapper_load(dev_t number, const json_t *table, struct error *err);
 /*
  * Makes an inactive table live, and resumes a suspended device. The kernel suspends the device,
  * swaps the tables and resumes it within this one call. The file system is not synced.
  */
-MUST_CHECK enum status mapper_resume(dev_t number, struct error *err);
+enum status mapper_resume(dev_t number, struct error *err);
 /* Holds back all I/O until mapper_resume(). The file system is not synced. */
-MUST_CHECK enum status mapper_suspend(dev_t number, struct error *err);
+enum status mapper_suspend(dev_t number, struct error *err);
 /* Drops the inactive table. */
-MUST_CHECK enum status mapper_clear(dev_t number, struct error *err);
+enum status mapper_clear(dev_t number, struct error *err);
 /* A device without a table, whose name is also its UUID. */
-MUST_CHECK enum status mapper_create(const char *name, dev_t *ret_number, struct error *err);
+enum status mapper_create(const char *name, dev_t *ret_number, struct error *err);
 /* Removes the device now or, if it is open, when it is closed. Fine when there is none. */
-MUST_CHECK enum status mapper_remove(const char *name, struct error *err);
+enum status mapper_remove(const char *name, struct error *err);
 
 /* A segment with the target linear. */
 json_t *mapper_linear(json_int_t start, json_int_t length, const char *params);

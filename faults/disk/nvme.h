@@ -8,8 +8,6 @@
 #ifndef ORDEAL_FAULTS_NVME_H
 #define ORDEAL_FAULTS_NVME_H
 
-#include <stdbool.h>
-
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 
@@ -17,8 +15,8 @@
  * The folder of its PCI device, resolved. `device`: "259:1". STATUS_UNSUPPORTED when it lies on no
  * NVMe, or not directly.
  */
-MUST_CHECK enum status nvme_find(struct arena *arena, const char *sysfs, const char *device,
-                                 const char **ret_controller, struct error *err);
+enum status nvme_find(struct arena *arena, const char *sysfs, const char *device,
+                      const char **ret_controller, struct error *err);
 /* Does that block device lie on this controller? */
 bool nvme_has(const char *sysfs, const char *controller, const char *device);
 /* What uses it without a mount: a device upon it ("dm-0") or swap; NULL: nothing. */

@@ -12,10 +12,10 @@
 #include "lib/os/cgroup_values.h"
 #include "lib/os/work.h"
 
-#define MIB (INT64_C(1024) * 1024)
-#define STEP_BYTES (256 * MIB)
-#define PROGRESS_BYTES (16 * MIB)
-#define DROPPED_BYTES_PER_SECOND (512 * MIB) /* by a slow host */
+static constexpr int64_t MIB = INT64_C(1024) * 1024;
+static constexpr int64_t STEP_BYTES = 256 * MIB;
+static constexpr int64_t PROGRESS_BYTES = 16 * MIB;
+static constexpr int64_t DROPPED_BYTES_PER_SECOND = 512 * MIB; /* by a slow host */
 
 enum { WRITEBACK_MS = 5 };
 

@@ -22,19 +22,17 @@ struct headroom_progress {
 };
 
 /* `swap_bytes`: how much more it may put in swap. Lower limits stay. Changes nothing. */
-MUST_CHECK enum status headroom_record(struct arena *arena, const char *group, int64_t bytes,
-                                       int64_t swap_bytes, struct headroom *ret_limits,
-                                       struct error *err);
+enum status headroom_record(struct arena *arena, const char *group, int64_t bytes,
+                            int64_t swap_bytes, struct headroom *ret_limits, struct error *err);
 /*
  * Lowers the limits by one step, for which the kernel drops page cache. The caller repeats it until
  * it is `done`. STATUS_TIMEOUT after the deadline.
  */
-MUST_CHECK enum status headroom_step(const struct fault_context *context,
-                                     const struct headroom *limits,
-                                     struct headroom_progress *progress, struct error *err);
+enum status headroom_step(const struct fault_context *context, const struct headroom *limits,
+                          struct headroom_progress *progress, struct error *err);
 /* Takes such steps toward a limit, for as long as they only drop page cache. */
-MUST_CHECK enum status headroom_approach(const struct fault_context *context, const char *group,
-                                         int64_t limit_bytes, struct error *err);
+enum status headroom_approach(const struct fault_context *context, const char *group,
+                              int64_t limit_bytes, struct error *err);
 /* How much page cache that drops, and how long that may take. */
 void headroom_forecast(const char *group, int64_t bytes, struct forecast *forecast);
 

@@ -25,13 +25,12 @@ PARAMS(DEFAULT(SIZE, keep, "1GiB", .minimum = 128 << 20, .maximum = INT64_C(1) <
 RECORD(REQUIRED(A(headroom), limits, UNDO_PART), REQUIRED(A(burden), burden, UNDO_PART),
        REQUIRED(BITS(62), keep));
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *group = NULL;
 
-    (void) params;
     TRY(needs_own_group(arena, context, "memory", &group, err));
     return burden_supported(context, BURDEN_NODE, err);
 }
@@ -75,7 +74,7 @@ static enum status trim(const struct fault_context *context, const struct undo_r
 }
 
 /* The board has the last error. */
-static _Noreturn int keep_small(void *record, struct burden_board *board)
+[[noreturn]] static int keep_small(void *record, struct burden_board *board)
 {
     work_report_to(-1);
     for (;; sleep_ms(POLL_MS)) {

@@ -25,7 +25,7 @@
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 
-#define MIB (INT64_C(1024) * 1024)
+static constexpr int64_t MIB = INT64_C(1024) * 1024;
 enum { SHRINK_MS = 5000, WRITEBACK_MS = 5, SETTLE_MS = 500, POLL_MS = 20 };
 
 PARAMS(
@@ -246,10 +246,9 @@ static enum status inject(const struct fault_context *context, const struct undo
     return status;
 }
 
-static enum status undo(const struct fault_context *context, const struct undo_record *record,
+static enum status undo(const struct fault_context *, const struct undo_record *record,
                         struct error *err)
 {
-    (void) context;
     TRY(group_settings_restore(&record->limits, err));
     return record->reads == NULL ? STATUS_OK : disk_limits_restore(record->reads, err);
 }
@@ -370,18 +369,16 @@ static const struct fault_ramp ramps[] = {
     {0},
 };
 
-static void forecast(const struct fault_context *context, const struct fault_params *params,
+static void forecast(const struct fault_context *context, const struct fault_params *,
                      struct forecast *ret_forecast)
 {
-    (void) params;
     service_forecast_oomd(context, ret_forecast);
     service_forecast(context, "backend", UNIT_OUT_OF_MEMORY, ret_forecast);
     ret_forecast->impact = 0; /* an OOM kill is only a risk */
 }
 
-static unsigned causes(const struct fault_params *params, const json_t *numbers)
+static unsigned causes(const struct fault_params *, const json_t *numbers)
 {
-    (void) params;
     return (numbers == NULL || json_number(numbers, "swap_bytes", 0) >= MIB ? CAUSES_SWAPPING : 0) |
            (numbers == NULL || json_number(numbers, "oom_kills", 0) > 0 ? CAUSES_OOM_KILL : 0);
 }

@@ -27,12 +27,12 @@
 #include "lib/os/cgroup.h"
 #include "lib/os/cgroup_values.h"
 
-#define MIB (INT64_C(1024) * 1024)
+static constexpr int64_t MIB = INT64_C(1024) * 1024;
 /*
  * PostgreSQL works on until the end. And a score is a share of the limit, which must therefore
  * outweigh the programs and libraries that a process maps but that are charged to other cgroups.
  */
-#define ROOM_BYTES (64 * MIB)
+static constexpr int64_t ROOM_BYTES = 64 * MIB;
 #define NAMED "named"
 
 enum { PACE_MS = 1, REACTION_MS = 1000, COMM_SIZE = 32 };
@@ -438,7 +438,7 @@ static void describe(const struct undo_record *record, const struct oom_kill *ki
                         "the OOM killer chose %s, but the process is still running", chosen);
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -449,7 +449,6 @@ static enum status observe(const struct fault_context *context, const struct und
     struct reaction reaction = {0};
     size_t count = 0;
 
-    (void) context;
     TRY(observe_server(record, &reaction, err));
     TRY(oom_log_read(arena, &query, &kills, &count, err));
     describe(record, kills, count, &reaction, ret_observation);
@@ -469,9 +468,8 @@ static enum fault_failure failure(const struct fault_params *params)
     return process_word_has_postmaster(params->process) ? FAILURE_POSTGRES : FAILURE_OTHER;
 }
 
-static unsigned causes(const struct fault_params *params, const json_t *numbers)
+static unsigned causes(const struct fault_params *params, const json_t *)
 {
-    (void) numbers;
     return !choice_is(params->process, "named") ? CAUSES_OOM_KILL : 0;
 }
 

@@ -9,6 +9,7 @@
  */
 #include <inttypes.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -37,10 +38,11 @@ enum {
     LEVEL_MS = 1000    /* after the ramp, where memory in use is what counts */
 };
 
-#define HEADROOM_BYTES (INT64_C(256) << 20)
-#define LEAST_SWAP_BYTES (INT64_C(64) << 20) /* less is no protection from an OOM kill */
-#define SMALL_BYTES 0x1p31                   /* any ramp can allocate this much */
-#define ALLOCATION_RATE (200 * 0x1p20)       /* bytes a second, on a busy host */
+static constexpr int64_t HEADROOM_BYTES = INT64_C(256) << 20;
+static constexpr int64_t LEAST_SWAP_BYTES = INT64_C(64)
+                                            << 20;      /* less is no protection from an OOM kill */
+static constexpr double SMALL_BYTES = 0x1p31;           /* any ramp can allocate this much */
+static constexpr double ALLOCATION_RATE = 200 * 0x1p20; /* bytes a second, on a busy host */
 
 PARAMS(
     OPTIONAL(PERCENTAGE, swapped, .minimum = 1, .maximum = 90,
@@ -91,7 +93,7 @@ static const struct set_point set_points[] = {
     {"host-swap-in", MEASURE_HOST_SWAP_IN, PRESSURE_FLOW, 0.2},
     {"until", MEASURE_OOM_KILLS, PRESSURE_LEVEL, 0},
 };
-enum { SET_POINTS = sizeof set_points / sizeof set_points[0] };
+enum { SET_POINTS = countof(set_points) };
 
 static const struct set_point *find_set_point(const char *name)
 {

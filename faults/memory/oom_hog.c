@@ -50,7 +50,7 @@ static int64_t read_count(int fd)
 }
 
 /* The board lives as long as the process, which the undo kills. */
-static _Noreturn void give_up(struct burden_board *board)
+[[noreturn]] static void give_up(struct burden_board *board)
 {
     atomic_store(&board->numbers[OOM_HOG_ERRNO], errno != 0 ? errno : EIO);
     for (;;)

@@ -8,7 +8,6 @@
 #ifndef ORDEAL_FAULTS_OOM_LOG_H
 #define ORDEAL_FAULTS_OOM_LOG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -37,10 +36,9 @@ struct oom_query {
 };
 
 /* Number of the next record. STATUS_UNSUPPORTED when the log cannot be read here. */
-MUST_CHECK enum status oom_log_position(int64_t *ret_position, struct error *err);
+enum status oom_log_position(int64_t *ret_position, struct error *err);
 /* In order. */
-MUST_CHECK enum status oom_log_read(struct arena *arena, const struct oom_query *query,
-                                    struct oom_kill **ret_kills, size_t *ret_count,
-                                    struct error *err);
+enum status oom_log_read(struct arena *arena, const struct oom_query *query,
+                         struct oom_kill **ret_kills, size_t *ret_count, struct error *err);
 
 #endif

@@ -26,17 +26,16 @@ STRUCT(oom_scores, REQUIRED(TEXT, group, .filled = true, UNDO_PART),
        REQUIRED(ARRAY(oom_score), processes, .filled = true, UNDO_PART));
 
 /* Changes nothing. */
-MUST_CHECK enum status oom_scores_record(struct arena *arena, const char *group,
-                                         struct process_id chosen, struct oom_scores *scores,
-                                         struct error *err);
-MUST_CHECK enum status oom_scores_apply(const struct oom_scores *scores, struct error *err);
+enum status oom_scores_record(struct arena *arena, const char *group, struct process_id chosen,
+                              struct oom_scores *scores, struct error *err);
+enum status oom_scores_apply(const struct oom_scores *scores, struct error *err);
 /*
  * Children that the chosen process has forked since have its score, and get its prior one. Until
  * then the kernel prefers their parent, which is larger.
  */
 void oom_scores_spare_children(const struct oom_scores *scores);
 /* Also restores children forked meanwhile. It is idempotent, and skips what is damaged. */
-MUST_CHECK enum status oom_scores_restore(const struct oom_scores *scores,
-                                          struct process_id postmaster, struct error *err);
+enum status oom_scores_restore(const struct oom_scores *scores, struct process_id postmaster,
+                               struct error *err);
 
 #endif

@@ -2,12 +2,12 @@
 #include "faults/memory/pressure_control.h"
 
 #include <math.h>
-#include <stdbool.h>
 
-#define SECOND 1e9
-#define MIB 0x1p20
-#define SHARE_LEFT 0.015     /* of the limit, to those who are squeezed */
-#define MOST_LEFT (64 * MIB) /* well below the room under a limit that the fault sets */
+static constexpr double SECOND = 1e9;
+static constexpr double MIB = 0x1p20;
+static constexpr double SHARE_LEFT = 0.015; /* of the limit, to those who are squeezed */
+static constexpr double MOST_LEFT =
+    64 * MIB; /* well below the room under a limit that the fault sets */
 
 static double clamp(double value, double least, double most)
 {
@@ -68,9 +68,10 @@ static int64_t step_flow(struct pressure_control *control, const struct pressure
 }
 
 /* Bytes a second. */
-#define SWAP_OUT_RATE (64 * MIB) /* that a modest disk writes */
-#define LEAST_GROWTH (16 * MIB)  /* other processes of the cgroup may be swapped out first */
-#define TOUCH_RATE (1024 * MIB)
+static constexpr double SWAP_OUT_RATE = 64 * MIB; /* that a modest disk writes */
+static constexpr double LEAST_GROWTH =
+    16 * MIB; /* other processes of the cgroup may be swapped out first */
+static constexpr double TOUCH_RATE = 1024 * MIB;
 
 double pressure_evict_target(double share, double swapped_bytes, double swappable_bytes,
                              int64_t free_swap_bytes, int64_t ramp_ms)
@@ -101,12 +102,12 @@ static int64_t step_evict(struct pressure_control *control, const struct pressur
 }
 
 /* Of the limit, a second, for each share of the time that is missing; found by trying. */
-#define KP 0.5
-#define KI 0.1
-#define TAU 0.3
-#define MOST_PACE 0.1 /* upwards: what it does shows a second later */
-#define SEEN_TAU 2.0  /* seconds over which it is known how much is waited, ... */
-#define SIZE_TAU 3.0  /* ... and with how much memory */
+static constexpr double KP = 0.5;
+static constexpr double KI = 0.1;
+static constexpr double TAU = 0.3;
+static constexpr double MOST_PACE = 0.1; /* upwards: what it does shows a second later */
+static constexpr double SEEN_TAU = 2.0; /* seconds over which it is known how much is waited, ... */
+static constexpr double SIZE_TAU = 3.0; /* ... and with how much memory */
 
 static void smooth(double *value, double now, double elapsed, double tau)
 {

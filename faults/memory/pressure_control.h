@@ -10,7 +10,6 @@
 #ifndef ORDEAL_FAULTS_PRESSURE_CONTROL_H
 #define ORDEAL_FAULTS_PRESSURE_CONTROL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum pressure_law {

@@ -46,15 +46,13 @@ struct pressure_gauge {
 };
 
 /* STATUS_UNSUPPORTED with the remedy when this kernel does not count it. */
-MUST_CHECK enum status pressure_gauge_open(struct pressure_gauge *gauge,
-                                           enum pressure_measure measure,
-                                           const struct pressure_group *group, struct error *err);
-MUST_CHECK enum status pressure_gauge_read(const struct pressure_gauge *gauge, double *ret_value,
-                                           struct error *err);
+enum status pressure_gauge_open(struct pressure_gauge *gauge, enum pressure_measure measure,
+                                const struct pressure_group *group, struct error *err);
+enum status pressure_gauge_read(const struct pressure_gauge *gauge, double *ret_value,
+                                struct error *err);
 /* Open, read, close. */
-MUST_CHECK enum status pressure_gauge_once(enum pressure_measure measure,
-                                           const struct pressure_group *group, double *ret_value,
-                                           struct error *err);
+enum status pressure_gauge_once(enum pressure_measure measure, const struct pressure_group *group,
+                                double *ret_value, struct error *err);
 void pressure_gauge_close(struct pressure_gauge *gauge);
 #define OWNED_GAUGE __attribute__((cleanup(pressure_gauge_close)))
 
@@ -64,10 +62,10 @@ struct pressure_limits {
     int64_t swap_bytes; /* that it can still put there; 0 with a swappiness of 0 */
     int64_t own_bytes;  /* of memory: the limit of the group itself */
 };
-MUST_CHECK enum status pressure_limits_read(const struct pressure_group *group,
-                                            struct pressure_limits *ret_limits, struct error *err);
+enum status pressure_limits_read(const struct pressure_group *group,
+                                 struct pressure_limits *ret_limits, struct error *err);
 /* How much more can be used until the first group above it, or the host, has no memory left. */
-MUST_CHECK enum status pressure_room_above(const struct pressure_group *group, int64_t *ret_bytes,
-                                           struct error *err);
+enum status pressure_room_above(const struct pressure_group *group, int64_t *ret_bytes,
+                                struct error *err);
 
 #endif

@@ -26,8 +26,8 @@ struct pressure_memory {
     int64_t touched; /* bytes so far */
 };
 
-MUST_CHECK enum status pressure_memory_open(struct pressure_memory *memory, enum pressure_kind kind,
-                                            int64_t most_bytes, struct error *err);
+enum status pressure_memory_open(struct pressure_memory *memory, enum pressure_kind kind,
+                                 int64_t most_bytes, struct error *err);
 /* Towards that size, as far as it gets until then. */
 void pressure_memory_resize(struct pressure_memory *memory, int64_t size_bytes, int64_t until_ns);
 /* Read so many bytes' pages, in a cycle over all of it. */

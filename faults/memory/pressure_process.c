@@ -11,7 +11,7 @@
 #include "lib/base/owned.h"
 #include "lib/os/own_process.h"
 
-#define PERIOD_NS (PRESSURE_PERIOD_MS * NS_PER_MS)
+static constexpr int64_t PERIOD_NS = PRESSURE_PERIOD_MS * NS_PER_MS;
 
 /* A turn that took too long is not made up for. */
 static int64_t await_turn(int64_t due_ns)
@@ -67,8 +67,8 @@ static enum status look(struct gauges *gauges, const struct pressure_memory *mem
 
 /* One that is written is older than anybody asks for, so that nobody reads half of it. */
 enum { NOTES = 16 };
-#define NOTE_NS NS_PER_SECOND
-#define MILLIONTHS 1e6
+static constexpr int64_t NOTE_NS = NS_PER_SECOND;
+static constexpr double MILLIONTHS = 1e6;
 
 static void note(_Atomic int64_t *numbers, const struct pressure_reading *reading, size_t *count)
 {
@@ -129,7 +129,7 @@ static int hold(const struct pressure_plan *plan, struct gauges *gauges,
 /* --- until the OOM killer strikes ------------------------------------------------------------ */
 
 /* The killer struck: nothing is held any more, and nobody else is to die. */
-static _Noreturn void rest(struct pressure_memory *memory, _Atomic int64_t *numbers)
+[[noreturn]] static void rest(struct pressure_memory *memory, _Atomic int64_t *numbers)
 {
     pressure_memory_resize(memory, 0, clock_boot_ns());
     atomic_store(&numbers[PRESSURE_HELD_BYTES], 0);

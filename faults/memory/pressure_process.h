@@ -7,7 +7,6 @@
 #define ORDEAL_FAULTS_PRESSURE_PROCESS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "faults/memory/pressure_control.h"
 #include "faults/memory/pressure_gauge.h"

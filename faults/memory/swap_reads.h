@@ -17,8 +17,7 @@
  * of the controller "blkio", `sysfs` NULL: "/sys". STATUS_UNSUPPORTED without swap, or where no
  * disk can be found below it.
  */
-MUST_CHECK enum status swap_reads_record(struct arena *arena, const char *group, const char *sysfs,
-                                         int64_t per_second, struct disk_limits *record,
-                                         struct error *err);
+enum status swap_reads_record(struct arena *arena, const char *group, const char *sysfs,
+                              int64_t per_second, struct disk_limits *record, struct error *err);
 
 #endif

@@ -22,7 +22,7 @@ struct partition_chain;
 
 /* Completes a record, unless this host forwards nothing. */
 void bridges_record(const struct fault_context *context, struct partition *partition);
-MUST_CHECK enum status bridges_check(const struct bridges *bridges, struct error *err);
+enum status bridges_check(const struct bridges *bridges, struct error *err);
 /* Matches a packet that comes `from` a container, or else goes to one. */
 const char *bridges_match(struct arena *arena, const struct bridges *bridges, bool from);
 /* The chains for the fault's table. They use the counters of the host's own chains. */

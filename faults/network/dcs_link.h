@@ -20,8 +20,8 @@ STRUCT(dcs_link, REQUIRED(VALUE_LIST, own_ports), REQUIRED(TEXTS, known),
 
 struct partition;
 
-MUST_CHECK enum status dcs_link_record(const struct fault_context *context,
-                                       const struct dcs_link **ret_link, struct error *err);
+enum status dcs_link_record(const struct fault_context *context, const struct dcs_link **ret_link,
+                            struct error *err);
 /* The set of exempt ports and the chain that adds to it. */
 void dcs_link_write_objects(const struct dcs_link *link, int port, int priority,
                             struct buffer *script);
@@ -32,8 +32,8 @@ void dcs_link_write_exemption(int port, bool input, struct buffer *script);
  * host unknown to the topology is not cut, which makes the effect partial. So does one
  * within a container.
  */
-MUST_CHECK enum status dcs_link_observe(const struct partition *record, struct networks networks,
-                                        struct observation *observation, struct error *err);
+enum status dcs_link_observe(const struct partition *record, struct networks networks,
+                             struct observation *observation, struct error *err);
 /* Does an etcd member run here, and not just a proxy or a gateway? */
 bool dcs_link_has_local_etcd(void);
 

@@ -2,6 +2,7 @@
 #include "faults/network/impairment.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 
 #include "faults/common/tcp_probe.h"
 #include "faults/network/netem.h"
@@ -24,7 +25,7 @@ enum {
 
 /* In the order of preference. */
 static const struct impairment_backend *const backends[] = {&netem_backend, &packet_queue_backend};
-enum { BACKENDS = sizeof backends / sizeof backends[0] };
+enum { BACKENDS = countof(backends) };
 
 /* --- the record ------------------------------------------------------------------------------ */
 
@@ -215,13 +216,11 @@ static void describe_delay(const struct impairment *impairment,
         buffer_printf(text, "; dropped: %" PRId64, counts->dropped);
 }
 
-static void describe_loss(const struct impairment *impairment,
-                          const struct impairment_counts *counts, json_t *numbers,
-                          struct buffer *text)
+static void describe_loss(const struct impairment *, const struct impairment_counts *counts,
+                          json_t *numbers, struct buffer *text)
 {
     double percent = 100 * (double) counts->dropped / (double) packets_of(counts);
 
-    (void) impairment;
     json_object_set_new(numbers, "loss_percent", json_real(percent));
     buffer_printf(text, "packets dropped: %" PRId64 " of %" PRId64 ", %.2f %%", counts->dropped,
                   packets_of(counts), percent);

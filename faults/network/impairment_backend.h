@@ -45,9 +45,9 @@ struct impairment_backend {
 };
 
 /* Creates the fault's table: the selection at that hook, and `rules` in IMPAIRMENT_CHAIN. */
-MUST_CHECK enum status impairment_select(const struct impairment *impairment, const char *hook,
-                                         int priority, const char *rules, struct error *err);
+enum status impairment_select(const struct impairment *impairment, const char *hook, int priority,
+                              const char *rules, struct error *err);
 /* Removes it, if it exists. */
-MUST_CHECK enum status impairment_deselect(const struct impairment *impairment, struct error *err);
+enum status impairment_deselect(const struct impairment *impairment, struct error *err);
 
 #endif

@@ -10,7 +10,6 @@
 #define ORDEAL_FAULTS_NFT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/buffer.h"
@@ -21,21 +20,21 @@ enum { NFT_TABLE_SIZE = 64 };
 /* "ordeal_" and the uid with "-" turned into "_". */
 void nft_table_name(const char *uid, char table[NFT_TABLE_SIZE]);
 /* STATUS_INVALID unless a record's table has such a name. */
-MUST_CHECK enum status nft_check_name(const char *table, struct error *err);
+enum status nft_check_name(const char *table, struct error *err);
 /* Can it stand between quotes in a script? */
 bool nft_is_device_name(const char *name);
 /* Lines that remove the table whether it is there or not: how every script of a table begins. */
 void nft_write_removal(const char *table, struct buffer *script);
 
-MUST_CHECK enum status nft_apply(const char *script, int64_t deadline_ns, struct error *err);
+enum status nft_apply(const char *script, int64_t deadline_ns, struct error *err);
 /* Would this kernel take it? Changes nothing. */
-MUST_CHECK enum status nft_check(const char *script, int64_t deadline_ns, struct error *err);
+enum status nft_check(const char *script, int64_t deadline_ns, struct error *err);
 /*
  * The table as `nft -j list table` gives it: the array "nftables". STATUS_NOT_FOUND when there is
  * no such table.
  */
-MUST_CHECK enum status nft_list(const char *table, int64_t deadline_ns, json_t **ret_objects,
-                                struct error *err);
+enum status nft_list(const char *table, int64_t deadline_ns, json_t **ret_objects,
+                     struct error *err);
 /* Packets of a named counter; -1 when the list has none of that name. */
 int64_t nft_packets(const json_t *objects, const char *counter);
 size_t nft_count(const json_t *objects, const char *kind); /* "rule", "chain" */

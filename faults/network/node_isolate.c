@@ -13,27 +13,24 @@ PARAMS();
 static const struct partition_order everybody = {
     .everybody = true, .direction = "both", .action = "drop"};
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
     struct partition partition;
 
-    (void) params;
     TRY(partition_needs(err));
     TRY(partition_record(context, &everybody, &partition, err));
     return partition_check(context, &partition, err);
 }
 
-static enum status prepare(const struct fault_context *context, const struct fault_params *params,
+static enum status prepare(const struct fault_context *context, const struct fault_params *,
                            struct undo_record *record, struct error *err)
 {
-    (void) params;
     return partition_record(context, &everybody, &record->partition, err);
 }
 
-static unsigned impact(const struct fault_params *params)
+static unsigned impact(const struct fault_params *)
 {
-    (void) params;
     return IMPACT_LINKS;
 }
 

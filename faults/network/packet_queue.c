@@ -78,11 +78,10 @@ static enum status plan(const struct fault_context *context, const struct impair
 /* --- start ----------------------------------------------------------------------------------- */
 
 /* The board stays open across exec. */
-static int execute(void *argument, struct burden_board *board)
+static int execute(void *argument, struct burden_board *)
 {
     char *const *argv = argument;
 
-    (void) board;
     execv(argv[0], argv);
     return 1;
 }
@@ -176,8 +175,7 @@ static void release_packets(const struct impairment *impairment)
         members == 0 || process_identify(pids[0], &reader, NULL) != STATUS_OK ||
         process_signal(reader, SIGTERM, NULL) != STATUS_OK)
         return;
-    enum status ignored = process_wait_gone(reader, deadline_in_ms(RELEASE_MS), NULL);
-    (void) ignored;
+    (void) process_wait_gone(reader, deadline_in_ms(RELEASE_MS), NULL);
 }
 
 /* The table goes last, because the kernel drops queued packets when a hook is removed. */

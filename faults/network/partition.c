@@ -2,6 +2,7 @@
 #include "faults/network/partition.h"
 
 #include <linux/capability.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -676,7 +677,7 @@ static enum status call_target(const struct fault_context *context,
     const int services[] = {partition->database_port, partition->dcs_port.value,
                             context->ha.api.port,
                             context->database != NULL ? context->database->endpoint_port : 0};
-    enum { SERVICES = sizeof services / sizeof services[0] };
+    enum { SERVICES = countof(services) };
     struct tcp_probe probes[1 + SERVICES] = {{.address = partition->address, .port = port}};
     size_t count = 1;
 

@@ -32,12 +32,12 @@ struct partition_order {
 
 /* From parameters with the members peers, port, dcs_hosts and only. */
 #define PARTITION_ORDER(params, its_direction, its_action)                                         \
-    (&(const struct partition_order){.names = (params)->peers,                                     \
-                                     .dcs_hosts = (params)->dcs_hosts,                             \
-                                     .dcs_only = choice_is((params)->only, "dcs"),                 \
-                                     .direction = its_direction,                                   \
-                                     .action = its_action,                                         \
-                                     .port = (int) (params)->port.value})
+    (&(const struct partition_order) {.names = (params)->peers,                                    \
+                                      .dcs_hosts = (params)->dcs_hosts,                            \
+                                      .dcs_only = choice_is((params)->only, "dcs"),                \
+                                      .direction = its_direction,                                  \
+                                      .action = its_action,                                        \
+                                      .port = (int) (params)->port.value})
 
 /* A node; or a `dcs_host`, which has no agent; or this node by its `local` addresses. */
 STRUCT(partition_peer, REQUIRED(TEXT, name), REQUIRED(TEXT, address), OPTIONAL(FLAG, dcs_host),
@@ -60,21 +60,21 @@ STRUCT(partition, REQUIRED(TEXT, table, UNDO_NEEDS), REQUIRED(TEXT, node), NULLA
        OPTIONAL(TRISTATE, served_here),         /* the node listens on `port` */
        OPTIONAL(TRISTATE, served_there));       /* a peer accepted a connection on `port` */
 
-MUST_CHECK enum status partition_validate(const struct partition_order *order, struct error *err);
+enum status partition_validate(const struct partition_order *order, struct error *err);
 
-MUST_CHECK enum status partition_record(const struct fault_context *context,
-                                        const struct partition_order *order,
-                                        struct partition *partition, struct error *err);
+enum status partition_record(const struct fault_context *context,
+                             const struct partition_order *order, struct partition *partition,
+                             struct error *err);
 /* What has to be there before a record can be made, and whether this kernel takes its ruleset. */
-MUST_CHECK enum status partition_needs(struct error *err);
-MUST_CHECK enum status partition_check(const struct fault_context *context,
-                                       const struct partition *partition, struct error *err);
+enum status partition_needs(struct error *err);
+enum status partition_check(const struct fault_context *context, const struct partition *partition,
+                            struct error *err);
 /*
  * Notes in the record what answers before the fault: a port that nobody serves can be cut, but
  * nothing is lost by it, and a port that a firewall closes cannot show the effect.
  */
-MUST_CHECK enum status partition_probe_ports(const struct fault_context *context,
-                                             struct partition *partition, struct error *err);
+enum status partition_probe_ports(const struct fault_context *context, struct partition *partition,
+                                  struct error *err);
 
 /* For faults that select outgoing packets as a partition does, but do not drop them. */
 struct partition_chain {
@@ -83,8 +83,8 @@ struct partition_chain {
 };
 
 /* Appends the counters, sets and chains of a record whose direction is out, inside a table. */
-MUST_CHECK enum status partition_write_selection(const struct partition *partition,
-                                                 const struct partition_chain *chain,
-                                                 struct buffer *script, struct error *err);
+enum status partition_write_selection(const struct partition *partition,
+                                      const struct partition_chain *chain, struct buffer *script,
+                                      struct error *err);
 
 #endif

@@ -19,10 +19,10 @@ STRUCT(ssh_hops, OPTIONAL(ARRAY(ssh_hop), hops));
  * Where the orchestrator runs on this node, its direct connections to the other agents are hops
  * too.
  */
-MUST_CHECK enum status ssh_hops_record(const struct fault_context *context, struct ssh_hops *ssh,
-                                       struct error *err);
+enum status ssh_hops_record(const struct fault_context *context, struct ssh_hops *ssh,
+                            struct error *err);
 
-MUST_CHECK enum status ssh_hops_check(const struct ssh_hops *ssh, struct error *err);
+enum status ssh_hops_check(const struct ssh_hops *ssh, struct error *err);
 bool ssh_hops_include(const struct ssh_hops *ssh, const char *client, const char *server, int port);
 /* The rules of one chain, input or output. */
 void ssh_hops_write(const struct ssh_hops *ssh, struct buffer *script);

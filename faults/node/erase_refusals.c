@@ -3,6 +3,7 @@
 
 #include <fts.h>
 #include <glob.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -134,7 +135,7 @@ static const char *login_file(const struct fault_context *context, const char *t
     const struct local_server server = local_server_of(context);
     const char *const files[] = {server.password_file, server.ssl_root};
 
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+    for (size_t i = 0; i < countof(files); i++)
         if (files[i] != NULL && path_is_within(path_resolved(context->arena, files[i]), top))
             return files[i];
     return NULL;

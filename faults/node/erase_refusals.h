@@ -6,7 +6,7 @@
 #include "faults/disk/disk_remount.h"
 
 /* STATUS_UNSUPPORTED if another running server, or an archive in use, is on the volume. */
-MUST_CHECK enum status erase_check_others(const struct fault_context *context,
-                                          const struct disk_mount *mount, struct error *err);
+enum status erase_check_others(const struct fault_context *context, const struct disk_mount *mount,
+                               struct error *err);
 
 #endif

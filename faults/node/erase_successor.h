@@ -20,7 +20,7 @@ struct successor {
 struct successor successor_find(const struct fault_context *context, int64_t timeline,
                                 bool promoted, bool rebuilt);
 /* Succeeds if that primary acknowledges a synchronous commit. */
-MUST_CHECK enum status successor_commit(const struct fault_context *context,
-                                        const struct fault_peer *primary, struct error *err);
+enum status successor_commit(const struct fault_context *context, const struct fault_peer *primary,
+                             struct error *err);
 
 #endif

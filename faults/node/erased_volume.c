@@ -447,8 +447,8 @@ static void count_removed(void *argument)
     if (context->advanced == NULL || !deadline_passed(deletion->report_ns))
         return;
     deletion->report_ns = deadline_in_ms(REPORT_MS);
-    enum status ignored = context->advanced(context->advanced_argument, &(struct error){0});
-    (void) ignored; /* a guardian that has heard nothing ends this process */
+    /* A guardian that has heard nothing ends this process. */
+    (void) context->advanced(context->advanced_argument, &(struct error){0});
 }
 
 static enum status delete_in(struct deletion *deletion, int fd, const char *directory,

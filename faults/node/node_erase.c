@@ -260,11 +260,10 @@ struct watch {
 };
 
 /* Whatever keeps it from finishing is reported by the undo, which tries the same. */
-static int unblock_when_safe(void *argument, struct burden_board *board)
+static int unblock_when_safe(void *argument, struct burden_board *)
 {
     const struct watch *watch = argument;
 
-    (void) board;
     work_report_to(-1);
     for (;; sleep_ms(POLL_MS)) {
         OWNED_ARENA struct arena *arena = arena_new();

@@ -13,10 +13,8 @@ static enum status prepare(const struct fault_context *context, const struct fau
     return power_off_prepare(context, params, "cut", record, err);
 }
 
-static unsigned causes(const struct fault_params *params, const json_t *numbers)
+static unsigned causes(const struct fault_params *, const json_t *)
 {
-    (void) params;
-    (void) numbers;
     return CAUSES_POWER_LOSS;
 }
 

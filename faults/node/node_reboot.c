@@ -65,9 +65,8 @@ static enum status prepare(const struct fault_context *context, const struct fau
     return STATUS_OK;
 }
 
-static int restart(void *argument)
+static int restart(void *)
 {
-    (void) argument;
     return reboot(RB_AUTOBOOT) == 0 ? 0 : errno;
 }
 

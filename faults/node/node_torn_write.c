@@ -423,19 +423,16 @@ static enum status witness(const struct fault_context *context, const struct und
     return process_witness_death(context, &record->kill.target, "the server", ret_observation, err);
 }
 
-static enum fault_failure failure(const struct fault_params *params)
+static enum fault_failure failure(const struct fault_params *)
 {
-    (void) params;
     return FAILURE_POSTGRES;
 }
 
-static void forecast(const struct fault_context *context, const struct fault_params *params,
+static void forecast(const struct fault_context *, const struct fault_params *,
                      struct forecast *ret_forecast)
 {
     enum { CHECKPOINTS_MS = 600000 }; /* two, each within the default checkpoint_timeout */
 
-    (void) context;
-    (void) params;
     ret_forecast->preparation_ms = CHECKPOINTS_MS;
     forecast_add(ret_forecast, "the fault may first run a checkpoint on the primary");
 }

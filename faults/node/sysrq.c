@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -21,7 +22,7 @@ static const struct {
 
 static enum status must_be_machine(struct error *err)
 {
-    for (size_t i = 0; i < sizeof namespaces / sizeof namespaces[0]; i++) {
+    for (size_t i = 0; i < countof(namespaces); i++) {
         struct stat seen;
 
         if (stat(namespaces[i].path, &seen) != 0)

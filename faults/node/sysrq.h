@@ -15,8 +15,8 @@
  * `trigger` NULL: the kernel's own, which STATUS_UNSUPPORTED keeps from whoever does not have the
  * machine for himself; tests have a file of their own. Opening it does nothing.
  */
-MUST_CHECK enum status sysrq_open(const char *trigger, int *ret_fd, struct error *err);
+enum status sysrq_open(const char *trigger, int *ret_fd, struct error *err);
 /* When this returns STATUS_OK, the machine is about to be gone. */
-MUST_CHECK enum status sysrq_restart(int fd, struct error *err);
+enum status sysrq_restart(int fd, struct error *err);
 
 #endif

@@ -14,12 +14,11 @@ STRUCT(old_file_system, OPTIONAL(BITS(32), uid, UNDO_PART), OPTIONAL(BITS(32), g
        OPTIONAL(TEXT, uuid, UNDO_PART), OPTIONAL(TEXT, label, UNDO_PART));
 
 /* Mounts the old file system if it still exists, and otherwise a new one. */
-MUST_CHECK enum status unfinished_mkfs_undo(const struct fault_context *context,
-                                            const struct disk_mount *mount,
-                                            const struct old_file_system *old, struct error *err);
-MUST_CHECK enum status unfinished_mkfs_observe(const struct disk_mount *mount,
-                                               const struct old_file_system *old,
-                                               struct observation *ret_observation,
-                                               struct error *err);
+enum status unfinished_mkfs_undo(const struct fault_context *context,
+                                 const struct disk_mount *mount, const struct old_file_system *old,
+                                 struct error *err);
+enum status unfinished_mkfs_observe(const struct disk_mount *mount,
+                                    const struct old_file_system *old,
+                                    struct observation *ret_observation, struct error *err);
 
 #endif

@@ -9,7 +9,6 @@
 #ifndef ORDEAL_FAULTS_WAL_PAGES_H
 #define ORDEAL_FAULTS_WAL_PAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -39,19 +38,18 @@ struct wal_pages {
 };
 
 /* Folder of the running server's programs. STATUS_NOT_FOUND when it does not run. */
-MUST_CHECK enum status wal_programs(struct arena *arena, const char *data_directory,
-                                    const char **ret_folder, struct error *err);
-MUST_CHECK enum status wal_control_read(struct arena *arena, const char *programs,
-                                        const struct fault_context *context, int64_t deadline_ns,
-                                        struct wal_control *ret_control, struct error *err);
+enum status wal_programs(struct arena *arena, const char *data_directory, const char **ret_folder,
+                         struct error *err);
+enum status wal_control_read(struct arena *arena, const char *programs,
+                             const struct fault_context *context, int64_t deadline_ns,
+                             struct wal_control *ret_control, struct error *err);
 /*
  * Reads on: the table's pages in the next two thousand records since the checkpoint are added to
  * `pages`, which begins with nothing but its `table`.
  */
-MUST_CHECK enum status wal_pages_read(struct arena *arena, const char *programs,
-                                      const struct fault_context *context,
-                                      const struct wal_control *control, int64_t deadline_ns,
-                                      struct wal_pages *pages, struct error *err);
+enum status wal_pages_read(struct arena *arena, const char *programs,
+                           const struct fault_context *context, const struct wal_control *control,
+                           int64_t deadline_ns, struct wal_pages *pages, struct error *err);
 /* The same from the text of pg_waldump. */
 void wal_pages_parse(struct arena *arena, const char *text, struct wal_pages *pages);
 

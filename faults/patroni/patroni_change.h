@@ -25,22 +25,19 @@ STRUCT(patroni_change, REQUIRED(TEXT, claim, .prefix = "ordeal_", UNDO_NEEDS),
  * No side effect: STATUS_UNSUPPORTED unless this node's Patroni takes changing requests from it.
  * One that does not answer now is no reason not to try later.
  */
-MUST_CHECK enum status patroni_change_supported(const struct fault_context *context,
-                                                struct error *err);
+enum status patroni_change_supported(const struct fault_context *context, struct error *err);
 /* Pure: STATUS_UNSUPPORTED if, with this configuration, an undo would take too long. */
-MUST_CHECK enum status patroni_change_check(const json_t *config, const json_t *changes,
-                                            struct error *err);
+enum status patroni_change_check(const json_t *config, const json_t *changes, struct error *err);
 /* `changes` is [{"key", "value"} or {"slot"}], and gets what an undo needs. */
-MUST_CHECK enum status patroni_change_prepare(const struct fault_context *context, json_t *changes,
-                                              struct patroni_change *record, struct error *err);
-MUST_CHECK enum status patroni_change_apply(const struct patroni_change *record,
-                                            int64_t deadline_ns, struct error *err);
+enum status patroni_change_prepare(const struct fault_context *context, json_t *changes,
+                                   struct patroni_change *record, struct error *err);
+enum status patroni_change_apply(const struct patroni_change *record, int64_t deadline_ns,
+                                 struct error *err);
 /* Succeeds only after a write to the DCS has, through whichever member answers. */
-MUST_CHECK enum status patroni_change_revert(const struct patroni_change *record,
-                                             int64_t deadline_ns, struct error *err);
+enum status patroni_change_revert(const struct patroni_change *record, int64_t deadline_ns,
+                                  struct error *err);
 /* The configuration now, and whether it has the claim. STATUS_UNREACHABLE: no member can say. */
-MUST_CHECK enum status patroni_change_read(const struct patroni_change *record, int64_t deadline_ns,
-                                           json_t **ret_config, bool *ret_claimed,
-                                           struct error *err);
+enum status patroni_change_read(const struct patroni_change *record, int64_t deadline_ns,
+                                json_t **ret_config, bool *ret_claimed, struct error *err);
 
 #endif

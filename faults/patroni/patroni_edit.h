@@ -30,7 +30,7 @@ bool patroni_same_value(const json_t *one, const json_t *other);
  * Adds what an undo needs to each of `changes`. A key that another fault has set to the same value
  * gets that fault's `prior`, and "shared": true. Set to another value, it is STATUS_CONFLICT.
  */
-MUST_CHECK enum status patroni_edit_plan(const json_t *config, json_t *changes, struct error *err);
+enum status patroni_edit_plan(const json_t *config, json_t *changes, struct error *err);
 
 /* Is it a list that patroni_edit_plan() could have completed? */
 bool patroni_edit_is_planned(const json_t *changes);

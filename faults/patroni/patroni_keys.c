@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
@@ -14,8 +15,6 @@
 #include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/data/param.h"
-
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 enum kind { INTEGER, BOOLEAN, BOOLEAN_OR_QUORUM };
 
@@ -28,7 +27,7 @@ struct key {
 
 /* The lock of a leader that has died keeps its ttl after the undo. */
 enum { TTL_MAX = 3600 };
-#define BYTES_MAX (INT64_C(1) << 53) /* JSON parsers keep it exactly */
+static constexpr int64_t BYTES_MAX = INT64_C(1) << 53; /* JSON parsers keep it exactly */
 
 /* Those that patroni.yml cannot override, and whose effect ends with their value. */
 static const struct key keys[] = {
@@ -90,7 +89,7 @@ static json_t *boolean_of(const char *text)
 {
     static const char *const words[] = {"off", "on", "false", "true", "no", "yes", "0", "1"};
 
-    for (size_t i = 0; i < COUNT(words); i++)
+    for (size_t i = 0; i < countof(words); i++)
         if (strcasecmp(words[i], text) == 0)
             return json_boolean(i % 2);
     return NULL;
@@ -133,13 +132,13 @@ static enum status value_of(const struct key *key, const char *text, json_t **re
 
 bool patroni_controls(const char *name)
 {
-    return find(controlled, COUNT(controlled), name) != NULL;
+    return find(controlled, countof(controlled), name) != NULL;
 }
 
 enum status patroni_controlled_change(const char *name, const char *value, json_t **ret_change,
                                       struct error *err)
 {
-    const struct key *key = find(controlled, COUNT(controlled), name);
+    const struct key *key = find(controlled, countof(controlled), name);
     struct error why = {0};
     json_t *typed = NULL;
 
@@ -167,7 +166,7 @@ enum status patroni_check_not_rewritten(const json_t *config, const char *name, 
     static const char *const always[] = {"recovery_min_apply_delay", "promote_trigger_file",
                                          "cluster_name"};
 
-    for (size_t i = 0; i < COUNT(always); i++)
+    for (size_t i = 0; i < countof(always); i++)
         if (strcasecmp(always[i], name) == 0) {
             error_set(err, STATUS_UNSUPPORTED, "Patroni sets %s itself", name);
             error_hint(err, "It would remove or override the fault's value.");
@@ -197,17 +196,17 @@ static enum status check_parameter(const char *name, struct error *err)
 
 static enum status check_key(const char *key, struct error *err)
 {
-    const char *names[COUNT(keys) + 1] = {0};
+    const char *names[countof(keys) + 1] = {0};
 
     if (text_starts_with(key, PATRONI_PARAMETERS))
         return check_parameter(key + strlen(PATRONI_PARAMETERS), err);
-    if (find(keys, COUNT(keys), key) != NULL)
+    if (find(keys, countof(keys), key) != NULL)
         return STATUS_OK;
-    for (size_t i = 0; i < COUNT(refused); i++)
+    for (size_t i = 0; i < countof(refused); i++)
         if (fnmatch(refused[i].pattern, key, FNM_CASEFOLD) == 0)
             return error_set(err, STATUS_INVALID, "settings: %.64s cannot be changed: %s", key,
                              refused[i].why);
-    for (size_t i = 0; i < COUNT(keys); i++)
+    for (size_t i = 0; i < countof(keys); i++)
         names[i] = keys[i].name;
     const char *near = nearest_word(key, names);
     error_set(err, STATUS_INVALID, "settings: '%.64s' is not a key that patroni.config can set",
@@ -252,7 +251,7 @@ enum status patroni_keys_parse(const char *text, json_t **ret_changes, struct er
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *name = lower_case(arena, json_text(json_array_get(list, i), "name", ""));
         const char *given = json_text(json_array_get(list, i), "value", "");
-        const struct key *key = find(keys, COUNT(keys), name);
+        const struct key *key = find(keys, countof(keys), name);
         json_t *value = key == NULL ? json_string(given) : NULL;
         if (key != NULL)
             TRY(value_of(key, given, &value, err));
@@ -262,10 +261,9 @@ enum status patroni_keys_parse(const char *text, json_t **ret_changes, struct er
     return STATUS_OK;
 }
 
-static enum status stop_at_key(const char *name, struct error *err)
+static enum status stop_at_key(const char *name, struct error *)
 {
-    (void) err;
-    return text_starts_with(name, PATRONI_PARAMETERS) || find(keys, COUNT(keys), name) != NULL
+    return text_starts_with(name, PATRONI_PARAMETERS) || find(keys, countof(keys), name) != NULL
                ? STATUS_CONFLICT
                : STATUS_OK;
 }

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
@@ -50,7 +51,7 @@ static enum status request(const struct managed_node *node, const char *path, in
 {
     static const char *const paths[] = {"/patroni", "/cluster", "/config", "/history"};
 
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+    for (size_t i = 0; i < countof(paths); i++)
         if (strcmp(path, paths[i]) == 0)
             return forward(node, "GET", path, NULL, deadline_ns, ret_reply, err);
     return error_set(err, STATUS_INVALID,

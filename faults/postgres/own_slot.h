@@ -9,8 +9,6 @@
 #ifndef ORDEAL_FAULTS_OWN_SLOT_H
 #define ORDEAL_FAULTS_OWN_SLOT_H
 
-#include <stdbool.h>
-
 #include "faults/common/local_server.h"
 #include "faults/fault.h"
 #include "faults/manager.h"
@@ -25,28 +23,27 @@ STRUCT(slot_record, REQUIRED(A(local_server), server, UNDO_PART),
        EMBEDDED(manager_change, managed, UNDO_PART));
 
 /* Can this server have one? A logical one needs logical decoding, and the plugin. */
-MUST_CHECK enum status own_slot_supported(const struct fault_context *context, bool logical,
-                                          struct error *err);
+enum status own_slot_supported(const struct fault_context *context, bool logical,
+                               struct error *err);
 /* Includes the change with which the HA manager leaves the slot alone. */
-MUST_CHECK enum status own_slot_prepare(const struct fault_context *context, bool logical,
-                                        struct slot_record *ret_slot, struct error *err);
+enum status own_slot_prepare(const struct fault_context *context, bool logical,
+                             struct slot_record *ret_slot, struct error *err);
 /* Make it, with the WAL of now reserved. */
-MUST_CHECK enum status own_slot_make(const struct fault_context *context,
-                                     const struct slot_record *slot, struct error *err);
+enum status own_slot_make(const struct fault_context *context, const struct slot_record *slot,
+                          struct error *err);
 /* Ends the slot's reader first. Succeeds if there is no slot. */
-MUST_CHECK enum status own_slot_drop(const struct slot_record *slot, int64_t deadline_ns,
-                                     struct error *err);
+enum status own_slot_drop(const struct slot_record *slot, int64_t deadline_ns, struct error *err);
 
 /* Parts of the above, for a slot that is made in another way. */
-MUST_CHECK enum status own_slot_check_wal_level(const struct fault_context *context,
-                                                PGconn *connection, struct error *err);
+enum status own_slot_check_wal_level(const struct fault_context *context, PGconn *connection,
+                                     struct error *err);
 const char *own_slot_name(struct arena *arena, const char *id);
 /* Takes `change`, which may be NULL. */
 struct slot_record own_slot_record(const struct fault_context *context, const char *name,
                                    bool logical, json_t *change);
 /* Leaves the HA manager's configuration alone. */
-MUST_CHECK enum status own_slot_drop_here(const struct slot_record *slot, int64_t deadline_ns,
-                                          struct error *err);
+enum status own_slot_drop_here(const struct slot_record *slot, int64_t deadline_ns,
+                               struct error *err);
 
 struct own_slot {
     bool down;             /* PostgreSQL, with all its slots */
@@ -56,7 +53,7 @@ struct own_slot {
     int64_t behind_bytes;  /* of a logical one: what its reader has not confirmed */
     int64_t spilled_bytes; /* of transactions too large for memory; PostgreSQL 14 and later */
 };
-MUST_CHECK enum status own_slot_observe(const struct slot_record *slot, int64_t deadline_ns,
-                                        struct own_slot *ret_slot, struct error *err);
+enum status own_slot_observe(const struct slot_record *slot, int64_t deadline_ns,
+                             struct own_slot *ret_slot, struct error *err);
 
 #endif

@@ -18,10 +18,9 @@ PARAMS(DEFAULT(DURATION, takes, "1h", .minimum = 1000, .maximum = 86400000,
 
 RECORD(REQUIRED(A(burden), burden, UNDO_NEEDS), REQUIRED(INT, takes_s));
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     TRY(needs_local_server(context, err));
     return burden_supported(context, BURDEN_NODE, err);
 }
@@ -125,7 +124,7 @@ static enum status inject(const struct fault_context *context, const struct undo
     return STATUS_OK;
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -133,7 +132,6 @@ static enum status observe(const struct fault_context *context, const struct und
     enum status status = burden_read_board(&record->burden, board, err);
     double mib = (double) board[BOARD_BYTES] / 0x1p20;
 
-    (void) context;
     if (status != STATUS_OK && status != STATUS_NOT_FOUND)
         return status;
     error_clear(err);

@@ -85,7 +85,7 @@ static int64_t settles_ms(const struct fault_params *params)
     return params->every + SETTLE_MS;
 }
 
-static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+static void describe(const struct fault_params *, const int64_t *numbers, json_t *json,
                      struct observation *ret_observation)
 {
     int64_t done = stress_figure(numbers, CHECKPOINTS).grown;
@@ -96,7 +96,6 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
     double full = stress_rate(numbers, FULL_PAGES);
     char images[64] = "";
 
-    (void) params;
     if (full > 0) /* PostgreSQL 13 does not count them */
         snprintf(images, sizeof images, ", %.0f full-page images/s", full);
     json_object_update_new(json, json_pack("{s:I, s:f, s:f, s:f, s:f, s:I}", "checkpoints",

@@ -103,7 +103,7 @@ static int64_t settles_ms(const struct fault_params *params)
     return params->pause + SETTLE_MS;
 }
 
-static void describe(const struct fault_params *params, const int64_t *numbers, json_t *json,
+static void describe(const struct fault_params *, const int64_t *numbers, json_t *json,
                      struct observation *ret_observation)
 {
     struct stress_figure queue = stress_figure(numbers, QUEUE);
@@ -111,7 +111,6 @@ static void describe(const struct fault_params *params, const int64_t *numbers, 
     int64_t longest_ms = stress_figure(numbers, LONGEST_MS).most;
     char whose[64] = "";
 
-    (void) params;
     json_object_update_new(
         json, json_pack("{s:I, s:f, s:I, s:I}", "waiting_most", (json_int_t) queue.most, "waiting",
                         stress_mean(numbers, QUEUE), "others_most", (json_int_t) others.most,

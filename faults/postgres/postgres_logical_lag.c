@@ -20,10 +20,9 @@ PARAMS(
 RECORD(REQUIRED(A(burden), burden, UNDO_PART), REQUIRED(A(slot_record), slot, UNDO_PART),
        REQUIRED(BITS(51), behind));
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     TRY(own_slot_supported(context, true, err));
     return burden_supported(context, BURDEN_NODE, err);
 }
@@ -69,12 +68,11 @@ static enum status read_on(const struct subscriber *subscriber, PGconn *connecti
 }
 
 /* A server that was gone for a while is asked again. */
-static int subscribe(void *argument, struct burden_board *board)
+static int subscribe(void *argument, struct burden_board *)
 {
     const struct subscriber *subscriber = argument;
     PGconn *connection = NULL;
 
-    (void) board;
     if (signal(SIGPIPE, SIG_IGN) == SIG_ERR)
         return 1;
     for (;;) {

@@ -5,6 +5,7 @@
  */
 #include <inttypes.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/postgres/multixact_summary.h"
@@ -111,7 +112,7 @@ static const char *sample_sql_of(struct arena *arena)
                                    stress_privileged("(pg_control_checkpoint()).oldest_multi_xid"),
                                    sample_sql, stress_privileged(STRESS_REPLAY_LAG));
 
-    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
+    for (size_t i = 0; i < countof(waits); i++)
         sql = arena_printf(arena, "%s, (SELECT count(*) FROM waits WHERE event ILIKE '%s')", sql,
                            waits[i].event);
     return sql;
@@ -170,7 +171,7 @@ static const char *const *setup_of(struct arena *arena, const struct fault_conte
         arena_printf(arena, "GRANT USAGE ON SCHEMA %s TO PUBLIC", schema),
         NULL,
     };
-    const char **copy = arena_array(arena, sizeof statements / sizeof statements[0], sizeof *copy);
+    const char **copy = arena_array(arena, countof(statements), sizeof *copy);
 
     memcpy(copy, statements, sizeof statements);
     return copy;
@@ -268,7 +269,7 @@ static const char *worst_of(const int64_t *numbers)
     int64_t most = 0;
     const char *event = "";
 
-    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
+    for (size_t i = 0; i < countof(waits); i++)
         if (stress_figure(numbers, FIRST_WAIT + i).sum > most) {
             most = stress_figure(numbers, FIRST_WAIT + i).sum;
             event = waits[i].event;
@@ -300,7 +301,7 @@ static void add_numbers(json_t *json, const int64_t *numbers)
         "waiting_for_pages", stress_mean(numbers, PAGE_WAITS), "replay_lag_bytes",
         (json_int_t) stress_figure(numbers, REPLAY_LAG).most);
 
-    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++)
+    for (size_t i = 0; i < countof(waits); i++)
         json_object_set_new(own, waits[i].member, json_real(stress_mean(numbers, FIRST_WAIT + i)));
     json_object_set_new(own, "first_offset_reads_ms", first_reads_ms(numbers, OFFSET_READS));
     json_object_set_new(own, "first_member_reads_ms", first_reads_ms(numbers, MEMBER_READS));
@@ -442,10 +443,8 @@ static const struct fault_ramp ramps[] = {
     {0},
 };
 
-static unsigned causes(const struct fault_params *params, const json_t *numbers)
+static unsigned causes(const struct fault_params *, const json_t *)
 {
-    (void) params;
-    (void) numbers;
     return CAUSES_MULTIXACT_CONTENTION;
 }
 

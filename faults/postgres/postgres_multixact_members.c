@@ -17,7 +17,7 @@ enum {
     TURNS = 4, /* in a second: between them it looks whether it may go on */
     REACHED_PERCENT = 80
 };
-#define SPACE 4294967296.0 /* PostgreSQL counts members with 32 bits until 18 */
+static constexpr double SPACE = 4294967296.0; /* PostgreSQL counts members with 32 bits until 18 */
 
 PARAMS(OPTIONAL(RATE, rate, .minimum = 1, .maximum = 1000000000,
                 .help = "members created per second; by default as many as one session can create"),

@@ -7,6 +7,7 @@
  * work_mem holds for none of them.
  */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -50,7 +51,7 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         fresh ? "ANALYZE orders" : NULL,
         NULL,
     };
-    const char **copy = arena_array(arena, sizeof fill / sizeof fill[0], sizeof *copy);
+    const char **copy = arena_array(arena, countof(fill), sizeof *copy);
 
     memcpy(copy, fill, sizeof fill);
     return (struct stress){

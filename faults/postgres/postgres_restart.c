@@ -9,10 +9,9 @@ PARAMS();
 
 RECORD(REQUIRED(BITS(31), postmaster), REQUIRED(TEXT, data_directory));
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     TRY(needs_database(context, err));
     if (context->restart != NULL)
         return STATUS_OK;
@@ -33,19 +32,16 @@ static enum status prepare(const struct fault_context *context, const struct fau
     return STATUS_OK;
 }
 
-static enum status inject(const struct fault_context *context, const struct undo_record *record,
+static enum status inject(const struct fault_context *context, const struct undo_record *,
                           struct error *err)
 {
-    (void) record;
     KILL_POINT("inside-inject");
     return context->restart(context->restart_argument, context->deadline_ns, err);
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
-                           struct observation *ret_observation, struct error *err)
+static enum status observe(const struct fault_context *, const struct undo_record *record,
+                           struct observation *ret_observation, struct error *)
 {
-    (void) context;
-    (void) err;
     pid_t now = pg_postmaster(record->data_directory);
     if (now == record->postmaster)
         observation_set(ret_observation, EFFECT_ABSENT, NULL, "PostgreSQL has not restarted");
@@ -57,19 +53,17 @@ static enum status observe(const struct fault_context *context, const struct und
 }
 
 /* Completes a restart that was interrupted; restart() starts no server that others have stopped. */
-static enum status undo(const struct fault_context *context, const struct undo_record *record,
+static enum status undo(const struct fault_context *context, const struct undo_record *,
                         struct error *err)
 {
     KILL_POINT("inside-undo");
-    (void) record;
     if (context->restart == NULL || pg_postmaster(context->data_directory) != 0)
         return STATUS_OK;
     return context->restart(context->restart_argument, context->deadline_ns, err);
 }
 
-static unsigned impact(const struct fault_params *params)
+static unsigned impact(const struct fault_params *)
 {
-    (void) params;
     return IMPACT_SERVER | IMPACT_BRIEF;
 }
 

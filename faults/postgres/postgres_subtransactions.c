@@ -69,7 +69,7 @@ static double most_per_second(const struct fault_params *params)
     return (double) params->clients * ids / (ids * 5e-6 + (double) params->pause / 1000);
 }
 
-static struct stress plan_of(struct arena *arena, const struct fault_context *context,
+static struct stress plan_of(struct arena *arena, const struct fault_context *,
                              const struct fault_params *params)
 {
     /* with room for all versions of a row on its page, where readers can clear them away */
@@ -77,7 +77,6 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
         "CREATE TABLE written (id int PRIMARY KEY, value int) WITH (fillfactor = 10)",
         "INSERT INTO written SELECT id, 0 FROM generate_series(1, 1000) AS id", NULL};
 
-    (void) context;
     return (struct stress){
         .title = "postgres.subtransactions",
         .setup = setup,

@@ -7,6 +7,7 @@
  * that of its statement, which alone is cancelled: whoever has the pid by then is left alone.
  */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/common/local_server.h"
@@ -111,10 +112,9 @@ static enum status validate(const struct fault_params *params, struct error *err
     return STATUS_OK;
 }
 
-static enum status supported(const struct fault_context *context, const struct fault_params *params,
+static enum status supported(const struct fault_context *context, const struct fault_params *,
                              struct error *err)
 {
-    (void) params;
     return needs_local_server(context, err);
 }
 
@@ -143,8 +143,8 @@ static enum status prepare(const struct fault_context *context, const struct fau
                                    .data_directory = context->data_directory,
                                    .action = params->action};
     TRY(local_server_open(context, &connection, err));
-    TRY(local_server_json_query(connection, choose, sizeof rule / sizeof rule[0], rule,
-                                context->deadline_ns, &chosen, err));
+    TRY(local_server_json_query(connection, choose, countof(rule), rule, context->deadline_ns,
+                                &chosen, err));
     TRY(fault_read_struct(context->arena, chosen_schema(), json_own(context->arena, chosen),
                           &record->chosen, err));
     if (values_count(record->chosen.sessions) > 0)

@@ -107,10 +107,9 @@ static enum status fit_url(struct fault_params *params, int64_t connections, str
     return storm_fit_url(STORM_ROUTE(params), &params->clients, NULL, 0, connections, err);
 }
 
-static void forecast(const struct fault_context *context, const struct fault_params *params,
+static void forecast(const struct fault_context *, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
-    (void) context;
     stress_forecast_fill(params->size, ret_forecast);
 }
 

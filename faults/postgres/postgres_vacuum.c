@@ -4,6 +4,7 @@
  * What a VACUUM takes is measured: time, WAL, and the memory of its session.
  */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include "faults/postgres/stress.h"
@@ -18,7 +19,7 @@ static const struct shape {
 } shapes[] = {{5, false, 1}, {50, false, 1}, {95, false, 1}, {5, true, 1},
               {50, true, 1}, {95, true, 1},  {95, true, 5}};
 
-enum { SHAPES = sizeof shapes / sizeof shapes[0] };
+enum { SHAPES = countof(shapes) };
 
 PARAMS(FIELD(OPTIONAL, INTEGER, preset, "case", .minimum = 1, .maximum = SHAPES,
              .help = "preset for update and index: 5, 50 and 95 % without an index (1 to 3) and "

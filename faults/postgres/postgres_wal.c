@@ -110,10 +110,9 @@ static struct stress plan_of(struct arena *arena, const struct fault_context *co
     };
 }
 
-static void forecast(const struct fault_context *context, const struct fault_params *params,
+static void forecast(const struct fault_context *, const struct fault_params *params,
                      struct forecast *ret_forecast)
 {
-    (void) context;
     stress_forecast_fill(params->skip.value + params->size.value, ret_forecast);
 }
 

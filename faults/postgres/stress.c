@@ -2,6 +2,7 @@
 #include "faults/postgres/stress_inside.h"
 
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -16,7 +17,7 @@
 #include "lib/os/title.h"
 #include "lib/pg/pg_guest.h"
 
-_Static_assert((int) STRESS_NUMBERS <= (int) BURDEN_NUMBERS, "the figures do not fit on the board");
+static_assert((int) STRESS_NUMBERS <= (int) BURDEN_NUMBERS, "the figures do not fit on the board");
 
 enum {
     PUBLISH_MS = 100,
@@ -221,7 +222,7 @@ static enum status fill_schema(struct arena *arena, PGconn *connection, const ch
     };
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < sizeof frame / sizeof frame[0] && status == STATUS_OK; i++)
+    for (size_t i = 0; i < countof(frame) && status == STATUS_OK; i++)
         status = stress_execute(connection, frame[i], deadline_ns, err);
     KILL_POINT("inside-inject");
     for (size_t i = 0; stress->setup[i] != NULL && status == STATUS_OK; i++)
@@ -452,7 +453,7 @@ static void note_desertion(const struct job *job, bool looked, int64_t *since_ns
     atomic_store(&job->numbers[STRESS_DESERTED_MS], (now_ns - *since_ns) / NS_PER_MS);
 }
 
-static _Noreturn int watch(void *argument)
+[[noreturn]] static int watch(void *argument)
 {
     const struct job *job = argument;
     PGconn *connection = enter(job);

@@ -127,8 +127,8 @@ enum status stress_undo(const struct fault_context *context, const struct undo_r
  * An undo waits for no standby, so that a failover may take it back. This removes once more, on the
  * primary of that connection, what stresses have there whose uids begin with "PREFIX-".
  */
-MUST_CHECK enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
-                                    struct error *err);
+enum status stress_sweep(PGconn *connection, const char *prefix, int64_t deadline_ns,
+                         struct error *err);
 
 /* The functions of a fault that is a stress, by its stress_plan and its stress_describe. */
 #define STRESS_FUNCTIONS(plan, describe)                                                           \

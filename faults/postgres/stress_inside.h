@@ -7,15 +7,15 @@
 #include "lib/pg/pg.h"
 
 /* A statement whose answer does not matter. */
-MUST_CHECK enum status stress_execute(PGconn *connection, const char *sql, int64_t deadline_ns,
-                                      struct error *err);
+enum status stress_execute(PGconn *connection, const char *sql, int64_t deadline_ns,
+                           struct error *err);
 /*
  * What was committed here did not wait for standbys, of which there may be none. Those that are
  * there have it soon, so that a failover does not take it back. The connection is done then.
  */
 void stress_replicate(PGconn *connection);
 /* Runs the statements that a query returns, one by one. A DO block would need PL/pgSQL. */
-MUST_CHECK enum status stress_execute_each(PGconn *connection, const char *query,
-                                           int64_t deadline_ns, struct error *err);
+enum status stress_execute_each(PGconn *connection, const char *query, int64_t deadline_ns,
+                                struct error *err);
 
 #endif

@@ -74,17 +74,15 @@ struct way {
     enum status (*apply)(const struct freeze *freeze, struct process_id id, struct error *err);
 };
 
-static enum status stopped_is_done(struct arena *arena, const struct freeze *freeze,
-                                   struct process_id id, bool *ret_done, struct error *err)
+static enum status stopped_is_done(struct arena *, const struct freeze *, struct process_id id,
+                                   bool *ret_done, struct error *)
 {
-    (void) arena, (void) freeze, (void) err;
     *ret_done = freeze_is_stopped(id);
     return STATUS_OK;
 }
 
-static enum status stop(const struct freeze *freeze, struct process_id id, struct error *err)
+static enum status stop(const struct freeze *, struct process_id id, struct error *err)
 {
-    (void) freeze;
     return process_signal(id, SIGSTOP, err);
 }
 

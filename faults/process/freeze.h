@@ -19,8 +19,8 @@ struct freeze {
 };
 
 /* Those of the record that live, and for a tree those that were born since. */
-MUST_CHECK enum status freeze_targets(struct arena *arena, const struct freeze *freeze,
-                                      struct pg_processes *ret_targets, struct error *err);
+enum status freeze_targets(struct arena *arena, const struct freeze *freeze,
+                           struct pg_processes *ret_targets, struct error *err);
 /*
  * Must that target stand still for the fault to be whole? Children of a running postmaster may be
  * born at any time: those do not count.
@@ -28,12 +28,10 @@ MUST_CHECK enum status freeze_targets(struct arena *arena, const struct freeze *
 bool freeze_counts(const struct freeze *freeze, struct process_id id);
 bool freeze_is_stopped(struct process_id id);
 /* Is that process in the freezer group of the fault? */
-MUST_CHECK enum status freeze_is_inside(struct arena *arena, const struct freeze *freeze,
-                                        struct process_id id, bool *ret_inside, struct error *err);
+enum status freeze_is_inside(struct arena *arena, const struct freeze *freeze, struct process_id id,
+                             bool *ret_inside, struct error *err);
 /* Freeze until nobody who counts runs; and the reverse, idempotent. */
-MUST_CHECK enum status freeze_apply(const struct freeze *freeze, int64_t deadline_ns,
-                                    struct error *err);
-MUST_CHECK enum status freeze_release(const struct freeze *freeze, int64_t deadline_ns,
-                                      struct error *err);
+enum status freeze_apply(const struct freeze *freeze, int64_t deadline_ns, struct error *err);
+enum status freeze_release(const struct freeze *freeze, int64_t deadline_ns, struct error *err);
 
 #endif

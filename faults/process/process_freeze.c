@@ -261,7 +261,7 @@ static void describe(struct observation *observation, const struct freeze *freez
                     freeze->group == NULL ? "T" : "frozen", gone);
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -270,7 +270,6 @@ static enum status observe(const struct fault_context *context, const struct und
     bool group_frozen = false;
     size_t alive = 0, frozen = 0;
 
-    (void) context;
     TRY(freeze_read(arena, record, &freeze, err));
     if (freeze.group != NULL)
         TRY(group_is_frozen(arena, freeze.group, &group_frozen, err));

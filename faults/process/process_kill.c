@@ -10,6 +10,7 @@
  */
 #include <errno.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -53,7 +54,7 @@ static const struct {
 
 static enum status find_signal(const char *name, size_t *ret_index, struct error *err)
 {
-    for (size_t i = 0; i < sizeof signals / sizeof signals[0]; i++) {
+    for (size_t i = 0; i < countof(signals); i++) {
         if (strcmp(signals[i].name, name) == 0) {
             *ret_index = i;
             return STATUS_OK;
@@ -327,10 +328,9 @@ static enum status inject(const struct fault_context *context, const struct undo
     return kill_inject(context, &record->kill, err);
 }
 
-static enum status observe(const struct fault_context *context, const struct undo_record *record,
+static enum status observe(const struct fault_context *, const struct undo_record *record,
                            struct observation *ret_observation, struct error *err)
 {
-    (void) context;
     return kill_observe(&record->kill, ret_observation, err);
 }
 

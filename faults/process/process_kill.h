@@ -7,12 +7,11 @@
 
 STRUCT(kill_record, EMBEDDED(process_record, target), REQUIRED(TEXT, signal));
 
-MUST_CHECK enum status kill_prepare(const struct fault_context *context,
-                                    const struct process_choice *choice, const char *signal,
-                                    struct kill_record *record, struct error *err);
-MUST_CHECK enum status kill_inject(const struct fault_context *context,
-                                   const struct kill_record *record, struct error *err);
-MUST_CHECK enum status kill_observe(const struct kill_record *record,
-                                    struct observation *ret_observation, struct error *err);
+enum status kill_prepare(const struct fault_context *context, const struct process_choice *choice,
+                         const char *signal, struct kill_record *record, struct error *err);
+enum status kill_inject(const struct fault_context *context, const struct kill_record *record,
+                        struct error *err);
+enum status kill_observe(const struct kill_record *record, struct observation *ret_observation,
+                         struct error *err);
 
 #endif

@@ -23,18 +23,17 @@ const char *auto_conf_value(struct arena *arena, const char *text, const char *n
 void auto_conf_replace(const char *text, const char *name, const char *value,
                        struct buffer *ret_text);
 /* STATUS_NOT_FOUND when there is no data folder of PostgreSQL; a file that is missing is empty. */
-MUST_CHECK enum status auto_conf_read(const char *data_directory, struct buffer *text,
-                                      struct error *err);
+enum status auto_conf_read(const char *data_directory, struct buffer *text, struct error *err);
 /* Whole or not at all, also after a power cut; owner and mode stay. */
-MUST_CHECK enum status auto_conf_write(const char *data_directory, const struct buffer *text,
-                                       struct error *err);
+enum status auto_conf_write(const char *data_directory, const struct buffer *text,
+                            struct error *err);
 /*
  * Whoever writes the files of a server that is down holds this lock, the one of
  * agents/postgres/postgres_files.h: a start reads them, and a copy from another node ends by
  * putting back what it kept before it began. Closing the descriptor gives it back. STATUS_CONFLICT
  * when somebody else has it until the deadline.
  */
-MUST_CHECK enum status auto_conf_lock(const char *data_directory, int64_t deadline_ns, int *ret_fd,
-                                      struct error *err);
+enum status auto_conf_lock(const char *data_directory, int64_t deadline_ns, int *ret_fd,
+                           struct error *err);
 
 #endif

@@ -274,7 +274,7 @@ enum status settings_inject(const struct fault_context *context,
 /* --- undo ------------------------------------------------------------------------------------ */
 
 /* An earlier undo may have died between the file and the reload: values in force count, too. */
-static enum status restore_by_server(const void *argument, int64_t limit_ns, struct error *err)
+static enum status restore_by_server(const void *argument, int64_t, struct error *err)
 {
     const struct changes *changes = argument;
     int64_t deadline_ns = changes->context->deadline_ns;
@@ -283,7 +283,6 @@ static enum status restore_by_server(const void *argument, int64_t limit_ns, str
     OWNED_JSON json_t *seen = NULL;
     bool changed = false;
 
-    (void) limit_ns;
     TRY(local_server_connect(&changes->record->server, deadline_ns, &connection, err));
     TRY(server_settings_read(connection, changes->names, deadline_ns, &seen, err));
     TRY(auto_conf_read(changes->record->data_directory, &file, err));

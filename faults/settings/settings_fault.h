@@ -23,18 +23,17 @@ STRUCT(settings_record, REQUIRED(A(local_server), server, UNDO_PART),
        EMBEDDED(manager_change, managed, UNDO_PART));
 
 /* fault.supported of one that changes the setting `name`, which needs no restart. */
-MUST_CHECK enum status settings_supported(const struct fault_context *context, const char *name,
-                                          struct error *err);
+enum status settings_supported(const struct fault_context *context, const char *name,
+                               struct error *err);
 /* fault.prepare; `list` is [{"name", "value"}], and gets what was there before. */
-MUST_CHECK enum status settings_record(const struct fault_context *context, json_t *list,
-                                       bool restart, struct settings_record *record,
-                                       struct error *err);
-MUST_CHECK enum status settings_inject(const struct fault_context *context,
-                                       const struct settings_record *record, struct error *err);
-MUST_CHECK enum status settings_observe(const struct fault_context *context,
-                                        const struct settings_record *record,
-                                        struct observation *ret_observation, struct error *err);
-MUST_CHECK enum status settings_undo(const struct fault_context *context,
-                                     const struct settings_record *record, struct error *err);
+enum status settings_record(const struct fault_context *context, json_t *list, bool restart,
+                            struct settings_record *record, struct error *err);
+enum status settings_inject(const struct fault_context *context,
+                            const struct settings_record *record, struct error *err);
+enum status settings_observe(const struct fault_context *context,
+                             const struct settings_record *record,
+                             struct observation *ret_observation, struct error *err);
+enum status settings_undo(const struct fault_context *context, const struct settings_record *record,
+                          struct error *err);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <search.h>
+#include <stdckdint.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,7 +24,7 @@ enum { BLOCK_SIZE = 16 * 1024, GRANULE = ALIGNMENT };
 struct block {
     struct block *next;
     size_t used, size;
-    _Alignas(ALIGNMENT) unsigned char data[];
+    alignas(ALIGNMENT) unsigned char data[];
 };
 
 struct adopted {
@@ -45,7 +46,7 @@ struct arena {
 };
 
 /* Allocates nothing. */
-static _Noreturn void out_of_memory(void)
+[[noreturn]] static void out_of_memory(void)
 {
     static char text[] = ": out of memory\n";
     const struct iovec parts[] = {
@@ -110,7 +111,7 @@ void *arena_array(struct arena *arena, size_t count, size_t size)
 {
     size_t total;
 
-    if (__builtin_mul_overflow(count, size, &total))
+    if (ckd_mul(&total, count, size))
         out_of_memory();
     return arena_alloc(arena, total);
 }

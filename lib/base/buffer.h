@@ -9,7 +9,6 @@
 #ifndef ORDEAL_LIB_BUFFER_H
 #define ORDEAL_LIB_BUFFER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/error.h"

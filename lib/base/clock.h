@@ -6,15 +6,14 @@
 #ifndef ORDEAL_LIB_CLOCK_H
 #define ORDEAL_LIB_CLOCK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "lib/base/error.h"
 
-#define NS_PER_MS INT64_C(1000000)
-#define NS_PER_SECOND INT64_C(1000000000)
+constexpr int64_t NS_PER_MS = 1000000;
+constexpr int64_t NS_PER_SECOND = 1000000000;
 
 int64_t clock_boot_ns(void); /* since boot */
 int64_t clock_wall_ns(void); /* since 1970, for people to read only */
@@ -24,12 +23,11 @@ int64_t clock_process_cpu_ns(void);
 
 /* The kernel's boot id, 36 characters and a NUL. */
 enum { BOOT_ID_SIZE = 37 };
-MUST_CHECK enum status clock_boot_id(char ret_boot_id[BOOT_ID_SIZE], struct error *err);
+enum status clock_boot_id(char ret_boot_id[BOOT_ID_SIZE], struct error *err);
 
 /* Whether boot_id, from a record, names the boot that runs now: nothing that lived only in memory
  * outlasts it. */
-MUST_CHECK static inline enum status clock_is_this_boot(const char *boot_id, bool *ret_same,
-                                                        struct error *err)
+static inline enum status clock_is_this_boot(const char *boot_id, bool *ret_same, struct error *err)
 {
     char now[BOOT_ID_SIZE];
     enum status status = clock_boot_id(now, err);
@@ -84,6 +82,6 @@ void sleep_until(int64_t at_ns);
  *         if (!wait_more(deadline_ns, 20))
  *             return error_set(err, STATUS_TIMEOUT, ...);
  */
-MUST_CHECK bool wait_more(int64_t deadline_ns, int64_t interval_ms);
+[[nodiscard]] bool wait_more(int64_t deadline_ns, int64_t interval_ms);
 
 #endif

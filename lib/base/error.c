@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -27,9 +28,7 @@ static const char *const names[] = {
     [STATUS_INTERNAL] = "internal",
 };
 
-#define NAME_COUNT (sizeof names / sizeof names[0])
-
-enum status error_set(struct error *err, enum status code, const char *format, ...)
+stored_status error_set(struct error *err, enum status code, const char *format, ...)
 {
     va_list args;
 
@@ -43,7 +42,7 @@ enum status error_set(struct error *err, enum status code, const char *format, .
     return code;
 }
 
-enum status error_system(struct error *err, const char *format, ...)
+stored_status error_system(struct error *err, const char *format, ...)
 {
     int errnum = errno;
     char message[sizeof err->message];
@@ -59,7 +58,7 @@ enum status error_system(struct error *err, const char *format, ...)
     return STATUS_SYSTEM;
 }
 
-enum status error_context(struct error *err, const char *format, ...)
+stored_status error_context(struct error *err, const char *format, ...)
 {
     char context[sizeof err->message];
     char previous[sizeof err->message];
@@ -105,12 +104,12 @@ void error_clear(struct error *err)
 
 const char *status_name(enum status code)
 {
-    return (size_t) code < NAME_COUNT ? names[code] : "internal";
+    return (size_t) code < countof(names) ? names[code] : "internal";
 }
 
 enum status status_from_name(const char *name)
 {
-    for (size_t i = 0; i < NAME_COUNT; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (strcmp(names[i], name) == 0)
             return (enum status) i;
     return STATUS_INTERNAL;

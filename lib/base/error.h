@@ -17,12 +17,9 @@
 #ifndef ORDEAL_LIB_ERROR_H
 #define ORDEAL_LIB_ERROR_H
 
-#include <stdbool.h>
-
-#define MUST_CHECK __attribute__((warn_unused_result))
 #define PRINTF_LIKE(text, first) __attribute__((format(printf, text, first)))
 
-enum status {
+enum [[nodiscard]] status {
     STATUS_OK = 0,
     STATUS_USAGE,       /* the command line is wrong */
     STATUS_INVALID,     /* a value, file or parameter is wrong */
@@ -57,13 +54,16 @@ struct error {
     char hint[512];
 };
 
+/* An enum status that the caller may drop, because it has just put it into a struct error. */
+typedef unsigned stored_status;
+
 /* Fill err and return code. A text that does not fit ends in "...". */
-enum status error_set(struct error *err, enum status code, const char *format, ...)
+stored_status error_set(struct error *err, enum status code, const char *format, ...)
     PRINTF_LIKE(3, 4);
 /* As error_set() with STATUS_SYSTEM; appends the text of the current errno. */
-enum status error_system(struct error *err, const char *format, ...) PRINTF_LIKE(2, 3);
+stored_status error_system(struct error *err, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Put "context: " before the message; returns err's code (STATUS_INTERNAL for NULL). */
-enum status error_context(struct error *err, const char *format, ...) PRINTF_LIKE(2, 3);
+stored_status error_context(struct error *err, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Set the detail or the hint; the code is unchanged. */
 void error_detail(struct error *err, const char *format, ...) PRINTF_LIKE(2, 3);
 void error_hint(struct error *err, const char *format, ...) PRINTF_LIKE(2, 3);

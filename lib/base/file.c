@@ -42,9 +42,8 @@ ssize_t file_read_text(const char *path, char *text, size_t size)
     return length;
 }
 
-static int remove_entry(const char *path, const struct stat *info, int type, struct FTW *walk)
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *)
 {
-    (void) info, (void) type, (void) walk;
     return remove(path) != 0 && errno != ENOENT ? -1 : 0;
 }
 

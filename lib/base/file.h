@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_BASE_FILE_H
 #define ORDEAL_LIB_BASE_FILE_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 /* Writes all bytes to a blocking descriptor, continuing after short writes and signals. */

@@ -15,8 +15,6 @@
 #ifndef ORDEAL_LIB_KILL_POINT_H
 #define ORDEAL_LIB_KILL_POINT_H
 
-#include <stdbool.h>
-
 #ifdef ORDEAL_KILL_POINTS
 /* True when the listener said `skip`. */
 bool kill_point(const char *name);

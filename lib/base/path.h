@@ -5,8 +5,6 @@
 #ifndef ORDEAL_LIB_PATH_H
 #define ORDEAL_LIB_PATH_H
 
-#include <stdbool.h>
-
 #include "lib/base/arena.h"
 
 /* Is that path this folder, or below it? "/" and "" hold every absolute path, and "/a" not "/ab".

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/base/quote.h"
 
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -180,7 +180,7 @@ static const char *quote_elements(struct arena *arena, const char *value, bool f
 
 const char *quote_set_value(struct arena *arena, const char *name, const char *value)
 {
-    for (size_t i = 0; i < sizeof list_settings / sizeof list_settings[0]; i++)
+    for (size_t i = 0; i < countof(list_settings); i++)
         if (strcasecmp(name, list_settings[i].name) == 0)
             return quote_elements(arena, value, list_settings[i].folds);
     return quote_literal(arena, value);

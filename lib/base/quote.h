@@ -14,8 +14,6 @@
 #ifndef ORDEAL_LIB_QUOTE_H
 #define ORDEAL_LIB_QUOTE_H
 
-#include <stdbool.h>
-
 #include "lib/base/arena.h"
 
 /* One word for sh; without quotes if it needs none. */

@@ -16,7 +16,7 @@
 
 enum { TRAILING_BLANKS_MAX = 64 };
 
-#define UNLIMITED (SIZE_MAX / 4)
+static constexpr size_t UNLIMITED = SIZE_MAX / 4;
 
 struct redact_stream redact_stream(size_t held_bytes, const char *const *known)
 {

@@ -7,7 +7,6 @@
 #ifndef ORDEAL_LIB_REDACT_H
 #define ORDEAL_LIB_REDACT_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "lib/base/arena.h"

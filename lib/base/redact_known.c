@@ -2,6 +2,7 @@
 /* The values of the secrets that this process was given. */
 #include <ctype.h>
 #include <stdatomic.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -27,7 +28,7 @@ static bool is_distinctive(const char *secret)
         "replication", "replicator", "replica",  "primary",  "standby", "database", "default",
         "localhost",   "enabled",    "disabled", "redacted", REDACTED};
 
-    for (size_t i = 0; i < sizeof common / sizeof common[0]; i++)
+    for (size_t i = 0; i < countof(common); i++)
         if (strcasecmp(secret, common[i]) == 0)
             return false;
     return strlen(secret) >= SHORTEST;

@@ -2,6 +2,7 @@
 /* The one test of names: for settings, environment variables, options and text. */
 #include <ctype.h>
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -59,10 +60,10 @@ enum redact_name redact_classify(const char *name, size_t length)
     for (size_t i = length - MIN(length, NAME_BYTES); i < length; i++)
         text[count++] = (char) (name[i] == '-' ? '_' : tolower((unsigned char) name[i]));
     text[count] = '$';
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; i < countof(words); i++)
         if (strcmp(text, words[i]) == 0)
             return REDACT_HARMLESS;
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+    for (size_t i = 0; i < countof(parts); i++)
         if (strstr(text, parts[i].part) != NULL)
             return parts[i].kind;
     return REDACT_HARMLESS;

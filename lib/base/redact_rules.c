@@ -5,6 +5,7 @@
  * mark costs the same whatever its length. That keeps the time linear.
  */
 #include <ctype.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -377,7 +378,7 @@ void redact_mark_keywords(struct redact_marks *marks)
         abort();
     for (char *at = lower; *at != '\0'; at++)
         *at = (char) tolower((unsigned char) *at);
-    for (size_t i = 0; i < sizeof rules / sizeof rules[0]; i++) {
+    for (size_t i = 0; i < countof(rules); i++) {
         struct pass pass = {.marks = marks};
 
         for (const char *at = lower; (at = strstr(at, rules[i].keyword)) != NULL;) {

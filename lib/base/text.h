@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_BASE_TEXT_H
 #define ORDEAL_LIB_BASE_TEXT_H
 
-#include <stdbool.h>
 #include <string.h>
 
 /* Two texts are equal, or both NULL. */

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_TIMESTAMP_H
 #define ORDEAL_LIB_TIMESTAMP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"

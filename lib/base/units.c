@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,9 +80,9 @@ static bool is_digit(char character)
 
 static bool push_digit(struct number *number, char digit, bool fraction)
 {
-    return !__builtin_mul_overflow(number->digits, 10, &number->digits) &&
-           !__builtin_add_overflow(number->digits, digit - '0', &number->digits) &&
-           !(fraction && __builtin_mul_overflow(number->divisor, 10, &number->divisor));
+    return !ckd_mul(&number->digits, number->digits, 10) &&
+           !ckd_add(&number->digits, number->digits, digit - '0') &&
+           !(fraction && ckd_mul(&number->divisor, number->divisor, 10));
 }
 
 /* False for no digits, a point without digits after it, or more than 63 bits. */

@@ -15,13 +15,12 @@
 
 #include "lib/base/error.h"
 
-MUST_CHECK enum status units_duration(const char *text, int64_t *ret_ms, struct error *err);
-MUST_CHECK enum status units_size(const char *text, int64_t *ret_bytes, struct error *err);
-MUST_CHECK enum status units_throughput(const char *text, int64_t *ret_bytes_per_second,
-                                        struct error *err);
-MUST_CHECK enum status units_rate(const char *text, double *ret_per_second, struct error *err);
-MUST_CHECK enum status units_percentage(const char *text, double *ret_percent, struct error *err);
-MUST_CHECK enum status units_integer(const char *text, int64_t *ret_value, struct error *err);
+enum status units_duration(const char *text, int64_t *ret_ms, struct error *err);
+enum status units_size(const char *text, int64_t *ret_bytes, struct error *err);
+enum status units_throughput(const char *text, int64_t *ret_bytes_per_second, struct error *err);
+enum status units_rate(const char *text, double *ret_per_second, struct error *err);
+enum status units_percentage(const char *text, double *ret_percent, struct error *err);
+enum status units_integer(const char *text, int64_t *ret_value, struct error *err);
 /* "1.5s", "250ms", "2m" / "64MiB": the shortest exact text; returns `text`. */
 char *units_duration_text(int64_t ms, char *text, size_t size);
 char *units_size_text(int64_t bytes, char *text, size_t size);

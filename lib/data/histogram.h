@@ -18,7 +18,7 @@ enum {
 };
 
 /* Largest relative distance between a value and the one that is reported for it. */
-#define HISTOGRAM_ERROR (1.0 / 128)
+constexpr double HISTOGRAM_ERROR = 1.0 / 128;
 
 struct histogram {
     uint64_t count;

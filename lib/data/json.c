@@ -206,7 +206,7 @@ json_t *json_from_error(const struct error *err)
     return json;
 }
 
-enum status json_to_error(const json_t *json, struct error *err)
+stored_status json_to_error(const json_t *json, struct error *err)
 {
     error_set(err, status_from_name(json_text(json, "code", "internal")), "%s",
               json_text(json, "message", "no message"));

@@ -6,7 +6,6 @@
 #define ORDEAL_LIB_JSON_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"
@@ -16,19 +15,17 @@
  * json_unpack_ex() with our error: "what: ..." says which object is wrong. `format` is jansson's;
  * end an object with "!" to refuse unknown keys ("{s:s, s?I !}").
  */
-MUST_CHECK enum status json_read(const json_t *json, const char *what, struct error *err,
-                                 const char *format, ...);
-MUST_CHECK enum status json_parse_text(const char *text, size_t length, json_t **ret_json,
-                                       struct error *err);
-MUST_CHECK enum status json_read_file(const char *path, json_t **ret_json, struct error *err);
+enum status json_read(const json_t *json, const char *what, struct error *err, const char *format,
+                      ...);
+enum status json_parse_text(const char *text, size_t length, json_t **ret_json, struct error *err);
+enum status json_read_file(const char *path, json_t **ret_json, struct error *err);
 /* Write a file whole (temporary name, fsync, rename, fsync of the folder), indented by two, keys
  * sorted. */
-MUST_CHECK enum status json_write_file(const char *path, const json_t *json, struct error *err);
+enum status json_write_file(const char *path, const json_t *json, struct error *err);
 /* The same for any text. With both, only the owner can read the file. */
-MUST_CHECK enum status json_write_text(const char *path, const char *text, struct error *err);
+enum status json_write_text(const char *path, const char *text, struct error *err);
 /* For a file that holds no results, and that others may read. */
-MUST_CHECK enum status json_write_public_text(const char *path, const char *text,
-                                              struct error *err);
+enum status json_write_public_text(const char *path, const char *text, struct error *err);
 /* What json_write_file() writes; the caller frees it. NULL when `json` is no object or array. */
 char *json_document(const json_t *json);
 /* json_string() refuses text that is not UTF-8; this repairs it. */
@@ -48,6 +45,6 @@ json_t *json_from_argv(const char *const *argv);
 bool json_lists(const json_t *array, const char *text);
 /* {code, message, detail?, hint?} and back; used on the wire and in journals. */
 json_t *json_from_error(const struct error *err);
-enum status json_to_error(const json_t *json, struct error *err);
+stored_status json_to_error(const json_t *json, struct error *err);
 
 #endif

@@ -2,6 +2,7 @@
 #include "lib/data/ledger.h"
 
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -20,7 +21,7 @@ uint32_t ledger_crc(const struct ledger_record *record)
 
 static const char *const level_names[] = {"unknown",      "off", "local",
                                           "remote_write", "on",  "remote_apply"};
-enum { LEVEL_COUNT = sizeof(level_names) / sizeof(level_names[0]) };
+enum { LEVEL_COUNT = countof(level_names) };
 
 const char *ledger_level_name(enum ledger_level level)
 {
@@ -107,7 +108,7 @@ int64_t ledger_digest(uint64_t client, uint64_t seq, unsigned row, const char *p
     uint64_t hash = UINT64_C(14695981039346656037);
     char text[21] = "";
 
-    for (size_t i = 0; i < sizeof(numbers) / sizeof(numbers[0]); i++)
+    for (size_t i = 0; i < countof(numbers); i++)
         hash = fnv1a(hash, text, put_number(text, numbers[i]));
     return (int64_t) fnv1a(hash, payload, payload_length);
 }

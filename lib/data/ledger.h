@@ -15,7 +15,6 @@
 #ifndef ORDEAL_LIB_LEDGER_H
 #define ORDEAL_LIB_LEDGER_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -96,7 +95,7 @@ struct ledger_record {
     uint32_t crc;      /* CRC-32C of the bytes before it */
     uint32_t zero;
 };
-_Static_assert(sizeof(struct ledger_record) == 72, "a ledger record is 72 bytes on disk");
+static_assert(sizeof(struct ledger_record) == 72, "a ledger record is 72 bytes on disk");
 
 #define LEDGER_MAGIC "ordeal-ledger-1\n"
 struct ledger_header {
@@ -106,7 +105,7 @@ struct ledger_header {
     uint32_t worker, node_count;
     char nodes[LEDGER_NODES_MAX][64];
 };
-_Static_assert(sizeof(struct ledger_header) <= LEDGER_HEADER_SIZE, "header fits");
+static_assert(sizeof(struct ledger_header) <= LEDGER_HEADER_SIZE, "header fits");
 
 /* A mapped file; records point into the mapping, and are resident only once they are read. */
 struct ledger {
@@ -124,12 +123,12 @@ struct ledger {
  * STATUS_INVALID: no ledger, or a record with a right CRC and an impossible value. What a torn tail
  * ends is no error. Classes, phases, roles and nodes of the records are in range.
  */
-MUST_CHECK enum status ledger_open(const char *path, struct ledger *ret_ledger, struct error *err);
+enum status ledger_open(const char *path, struct ledger *ret_ledger, struct error *err);
 /* The same, and calls `visit` for each record in the pass that verifies the CRCs. */
 typedef void ledger_visitor(void *argument, const struct ledger *ledger,
                             const struct ledger_record *record);
-MUST_CHECK enum status ledger_open_visiting(const char *path, ledger_visitor *visit, void *argument,
-                                            struct ledger *ret_ledger, struct error *err);
+enum status ledger_open_visiting(const char *path, ledger_visitor *visit, void *argument,
+                                 struct ledger *ret_ledger, struct error *err);
 void ledger_close(struct ledger *ledger);
 /*
  * Gives back the resident memory of the records just before `index`; they stay readable. A reader
@@ -191,8 +190,8 @@ struct present {
 };
 
 /* STATUS_INVALID when the file is malformed or has no "end" line (was cut off). */
-MUST_CHECK enum status present_load(struct arena *arena, const char *path,
-                                    struct present *ret_present, struct error *err);
+enum status present_load(struct arena *arena, const char *path, struct present *ret_present,
+                         struct error *err);
 /* Is the token there, once and whole? */
 bool present_has(const struct present *present, uint32_t client, uint64_t seq);
 

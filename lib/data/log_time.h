@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_DATA_LOG_TIME_H
 #define ORDEAL_LIB_DATA_LOG_TIME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/data/param.h"
 
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/param.h>
@@ -102,7 +103,7 @@ bool param_boolean(const char *text, bool *ret_value)
 {
     static const char *const words[] = {"no", "yes", "false", "true", "off", "on"};
 
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
+    for (size_t i = 0; i < countof(words); i++) {
         if (strcasecmp(text, words[i]) == 0) {
             *ret_value = i % 2 == 1;
             return true;

@@ -12,7 +12,6 @@
 #define ORDEAL_LIB_PARAM_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/buffer.h"
@@ -46,19 +45,17 @@ struct param {
 };
 
 /* Parse one value as a person writes it. STATUS_INVALID names the parameter and the value. */
-MUST_CHECK enum status param_parse(const struct param *param, const char *text, json_t **ret_value,
-                                   struct error *err);
+enum status param_parse(const struct param *param, const char *text, json_t **ret_value,
+                        struct error *err);
 /* The same value as a person would write it, so that param_parse() gives it again. */
 void param_text(const struct param *param, const json_t *value, struct buffer *text);
 /*
  * Check an object that came over the wire or from a file after parsing: unknown names (with the
  * nearest known one), types, ranges, required; add what has a fallback.
  */
-MUST_CHECK enum status param_complete(const struct param *params, json_t *values,
-                                      struct error *err);
+enum status param_complete(const struct param *params, json_t *values, struct error *err);
 /* The type and the range of one value. */
-MUST_CHECK enum status param_check(const struct param *param, const json_t *value,
-                                   struct error *err);
+enum status param_check(const struct param *param, const json_t *value, struct error *err);
 const struct param *param_find(const struct param *params, const char *name);
 /* yes, true and on, or no, false and off, in any case. Returns false for any other text. */
 bool param_boolean(const char *text, bool *ret_value);

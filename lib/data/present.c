@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -193,7 +194,7 @@ static void read_line(struct parser *parser)
         fail(parser, "a line follows the end");
     if (!parser->started && strcmp(word, "ordeal-present-1") != 0)
         fail(parser, "unknown file format or version");
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         if (strcmp(word, kinds[i].word) != 0)
             continue;
         kinds[i].read(parser);

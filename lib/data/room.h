@@ -24,7 +24,7 @@ void *room_for(struct room *room, struct arena *arena, size_t count, size_t size
     struct {                                                                                       \
         struct room room;                                                                          \
         size_t count;                                                                              \
-        __typeof__(type) *items;                                                                   \
+        typeof(type) *items;                                                                       \
     }
 #define ROOM_APPEND(list, arena, item)                                                             \
     ((list).items = room_for(&(list).room, arena, (list).count + 1, sizeof *(list).items),         \

@@ -11,7 +11,6 @@
 #ifndef ORDEAL_LIB_YAML_H
 #define ORDEAL_LIB_YAML_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -46,8 +45,8 @@ struct yaml_errors {
 };
 
 /* Syntax errors, too, go into `errors`; the status is STATUS_INVALID then. */
-MUST_CHECK enum status yaml_load(struct arena *arena, const char *path, struct yaml_node **ret_root,
-                                 struct yaml_errors *errors, struct error *err);
+enum status yaml_load(struct arena *arena, const char *path, struct yaml_node **ret_root,
+                      struct yaml_errors *errors, struct error *err);
 void yaml_complain(struct yaml_errors *errors, const struct yaml_node *at, const char *format, ...)
     PRINTF_LIKE(3, 4);
 /* Suggests the nearest of the NULL-terminated `words` for `name`, or lists them all. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/data/yaml_source.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -207,7 +208,7 @@ static const char *likely_cause(struct arena *arena, const char *line, const yam
         return arena_printf(arena, "; quote a value that begins with %c", found);
     if (has_placeholder(line))
         return "; quote a value that contains braces, such as \"{node}\"";
-    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+    for (size_t i = 0; i < countof(causes); i++)
         if (strstr(parser->problem, causes[i][0]) != NULL)
             return causes[i][1];
     return "";

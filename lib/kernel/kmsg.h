@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_KERNEL_KMSG_H
 #define ORDEAL_LIB_KERNEL_KMSG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct kmsg_record {

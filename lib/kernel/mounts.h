@@ -15,11 +15,11 @@ struct mount_entry {
 };
 
 /* All mounts, in the order of mounting. */
-MUST_CHECK enum status mounts_read(struct arena *arena, struct mount_entry **ret_mounts,
-                                   size_t *ret_count, struct error *err);
+enum status mounts_read(struct arena *arena, struct mount_entry **ret_mounts, size_t *ret_count,
+                        struct error *err);
 /* The same as another process sees them. */
-MUST_CHECK enum status mounts_of(struct arena *arena, pid_t pid, struct mount_entry **ret_mounts,
-                                 size_t *ret_count, struct error *err);
+enum status mounts_of(struct arena *arena, pid_t pid, struct mount_entry **ret_mounts,
+                      size_t *ret_count, struct error *err);
 
 /* One line of /proc/swaps. */
 struct swap_area {

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_KERNEL_PROC_WORK_H
 #define ORDEAL_LIB_KERNEL_PROC_WORK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 

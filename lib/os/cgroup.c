@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -57,7 +58,7 @@ static void enable_controllers(const char *root, const char *parent)
 {
     static const char *const wanted[] = {"+memory", "+cpu", "+io"};
 
-    for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
+    for (size_t i = 0; i < countof(wanted); i++)
         if (hierarchy_write(root, parent, "cgroup.subtree_control", wanted[i], NULL) != STATUS_OK)
             continue; /* cgroup_limit() says so when a limit is asked for */
 }

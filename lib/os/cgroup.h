@@ -10,7 +10,6 @@
 #ifndef ORDEAL_LIB_CGROUP_H
 #define ORDEAL_LIB_CGROUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -35,26 +34,23 @@ struct cgroup_limits {
 };
 
 /* Create (parents, too); fine when it is there. */
-MUST_CHECK enum status cgroup_create(const char *path, struct error *err);
-MUST_CHECK enum status cgroup_limit(const char *path, const struct cgroup_limits *limits,
-                                    struct error *err);
+enum status cgroup_create(const char *path, struct error *err);
+enum status cgroup_limit(const char *path, const struct cgroup_limits *limits, struct error *err);
 /*
  * Its share of the processors beside its siblings when they are short: 100 is what every group has,
  * from 1 to 10000. Nothing happens where there is no cpu controller.
  */
-MUST_CHECK enum status cgroup_weight(const char *path, int64_t weight, struct error *err);
-MUST_CHECK enum status cgroup_join(const char *path, pid_t pid, struct error *err);
+enum status cgroup_weight(const char *path, int64_t weight, struct error *err);
+enum status cgroup_join(const char *path, pid_t pid, struct error *err);
 /* The group of a process: below the root, of the freezer hierarchy on v1. */
-MUST_CHECK enum status cgroup_of(struct arena *arena, pid_t pid, const char **ret_path,
-                                 struct error *err);
+enum status cgroup_of(struct arena *arena, pid_t pid, const char **ret_path, struct error *err);
 /* Freeze or thaw, and wait until the kernel says so. */
-MUST_CHECK enum status cgroup_freeze(const char *path, bool frozen, int64_t deadline_ns,
-                                     struct error *err);
-MUST_CHECK enum status cgroup_frozen(const char *path, bool *ret_frozen, struct error *err);
+enum status cgroup_freeze(const char *path, bool frozen, int64_t deadline_ns, struct error *err);
+enum status cgroup_frozen(const char *path, bool *ret_frozen, struct error *err);
 /* SIGKILL everything in it and below (thawing what is frozen) and wait until it is empty. */
-MUST_CHECK enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err);
+enum status cgroup_kill(const char *path, int64_t deadline_ns, struct error *err);
 /* Remove it and what is below it, in every hierarchy; fine when it is not there. */
-MUST_CHECK enum status cgroup_remove(const char *path, int64_t deadline_ns, struct error *err);
+enum status cgroup_remove(const char *path, int64_t deadline_ns, struct error *err);
 
 /*
  * One hierarchy alone: that of `controller` ("memory", "cpu", "freezer", "blkio" or "unified"; on
@@ -62,23 +58,19 @@ MUST_CHECK enum status cgroup_remove(const char *path, int64_t deadline_ns, stru
  * and whoever joins a group here keeps the others, with their limits. The parent exists; "" is the
  * root, to which processes can be moved back. No controller is passed down.
  */
-MUST_CHECK enum status cgroup_of_in(struct arena *arena, const char *controller, pid_t pid,
-                                    const char **ret_path, struct error *err);
+enum status cgroup_of_in(struct arena *arena, const char *controller, pid_t pid,
+                         const char **ret_path, struct error *err);
 /* Changes nothing. STATUS_UNSUPPORTED unless this process may write to that group. */
-MUST_CHECK enum status cgroup_writable_in(const char *controller, const char *path,
-                                          struct error *err);
-MUST_CHECK enum status cgroup_create_in(const char *controller, const char *path,
-                                        struct error *err);
-MUST_CHECK enum status cgroup_join_in(const char *controller, const char *path, pid_t pid,
-                                      struct error *err);
+enum status cgroup_writable_in(const char *controller, const char *path, struct error *err);
+enum status cgroup_create_in(const char *controller, const char *path, struct error *err);
+enum status cgroup_join_in(const char *controller, const char *path, pid_t pid, struct error *err);
 /*
  * Processes in the group itself; STATUS_NOT_FOUND when there is no such group. Where the hierarchy
  * is not mounted, that means that no process is in the group; if one is, STATUS_UNSUPPORTED.
  */
-MUST_CHECK enum status cgroup_members_in(struct arena *arena, const char *controller,
-                                         const char *path, pid_t **ret_pids, size_t *ret_count,
-                                         struct error *err);
-MUST_CHECK enum status cgroup_remove_in(const char *controller, const char *path,
-                                        int64_t deadline_ns, struct error *err);
+enum status cgroup_members_in(struct arena *arena, const char *controller, const char *path,
+                              pid_t **ret_pids, size_t *ret_count, struct error *err);
+enum status cgroup_remove_in(const char *controller, const char *path, int64_t deadline_ns,
+                             struct error *err);
 
 #endif

@@ -25,8 +25,7 @@ struct hierarchies {
 
 struct hierarchies hierarchies_find(void);
 /* Check the path and find the hierarchies: how every function that takes a path begins. */
-MUST_CHECK enum status hierarchies_for(const char *path, struct hierarchies *ret_found,
-                                       struct error *err);
+enum status hierarchies_for(const char *path, struct hierarchies *ret_found, struct error *err);
 /* By the name that callers use; "" when it is not mounted. On version 2 there is one for all. */
 const char *hierarchy_root(const struct hierarchies *found, const char *controller);
 /* Is that controller among the names in a list "cpu,cpuacct"? */
@@ -34,11 +33,11 @@ bool hierarchy_listed(const char *list, const char *name);
 
 void hierarchy_file(char text[HIERARCHY_PATH * 2], const char *root, const char *path,
                     const char *file);
-MUST_CHECK enum status hierarchy_read(const char *root, const char *path, const char *file,
-                                      char *text, size_t size, struct error *err);
-MUST_CHECK enum status hierarchy_write(const char *root, const char *path, const char *file,
-                                       const char *text, struct error *err);
+enum status hierarchy_read(const char *root, const char *path, const char *file, char *text,
+                           size_t size, struct error *err);
+enum status hierarchy_write(const char *root, const char *path, const char *file, const char *text,
+                            struct error *err);
 /* STATUS_UNSUPPORTED with the remedy when it is wanted and not there. */
-MUST_CHECK enum status hierarchy_need(const char *controller, bool wanted, struct error *err);
+enum status hierarchy_need(const char *controller, bool wanted, struct error *err);
 
 #endif

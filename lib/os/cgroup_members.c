@@ -204,14 +204,12 @@ static void kill_member(const char *path, pid_t pid)
         syscall(SYS_pidfd_send_signal, fd, SIGKILL, NULL, 0);
 }
 
-static enum status kill_members(const char *root, const char *path, void *argument,
-                                struct error *err)
+static enum status kill_members(const char *root, const char *path, void *argument, struct error *)
 {
     struct killing *killing = argument;
     char name[HIERARCHY_PATH * 2];
     int pid = 0;
 
-    (void) err;
     hierarchy_file(name, root, path, "cgroup.procs");
     OWNED_FILE FILE *members = fopen(name, "re");
     while (members != NULL && fscanf(members, "%d", &pid) == 1) {

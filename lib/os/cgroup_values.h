@@ -21,11 +21,11 @@
 const char *cgroup_file(struct arena *arena, const char *controller, const char *path,
                         const char *file);
 /* A whole file without its last line end. STATUS_NOT_FOUND: no such group, or no such file. */
-MUST_CHECK enum status cgroup_get(struct arena *arena, const char *controller, const char *path,
-                                  const char *file, const char **ret_text, struct error *err);
+enum status cgroup_get(struct arena *arena, const char *controller, const char *path,
+                       const char *file, const char **ret_text, struct error *err);
 /* STATUS_NOT_FOUND as above; STATUS_SYSTEM when the kernel does not take the value. */
-MUST_CHECK enum status cgroup_set(const char *controller, const char *path, const char *file,
-                                  const char *text, struct error *err);
+enum status cgroup_set(const char *controller, const char *path, const char *file, const char *text,
+                       struct error *err);
 
 struct cgroup_memory {
     int64_t usage_bytes;     /* page cache included, swap not */
@@ -37,15 +37,14 @@ struct cgroup_memory {
     int64_t oom_kills;       /* of processes in the group itself, not below it */
 };
 /* With everything below it but oom_kills. STATUS_NOT_FOUND when there is no such group. */
-MUST_CHECK enum status cgroup_memory(const char *path, struct cgroup_memory *ret_memory,
-                                     struct error *err);
+enum status cgroup_memory(const char *path, struct cgroup_memory *ret_memory, struct error *err);
 
 struct cgroup_cpu {
     int64_t periods;   /* of its quota in which it ran */
     int64_t throttled; /* of those, in which the quota was used up */
     int64_t throttled_us;
 };
-MUST_CHECK enum status cgroup_cpu(const char *path, struct cgroup_cpu *ret_cpu, struct error *err);
+enum status cgroup_cpu(const char *path, struct cgroup_cpu *ret_cpu, struct error *err);
 
 /* Time in which some, or all, of its processes that had work to do stood still for a resource. */
 struct cgroup_pressure {
@@ -55,7 +54,7 @@ struct cgroup_pressure {
  * `resource`: memory, cpu or io. STATUS_UNSUPPORTED when this kernel does not say (no PSI, or a
  * version 1 host without the unified hierarchy, or a group that is not in it).
  */
-MUST_CHECK enum status cgroup_pressure(const char *path, const char *resource,
-                                       struct cgroup_pressure *ret_pressure, struct error *err);
+enum status cgroup_pressure(const char *path, const char *resource,
+                            struct cgroup_pressure *ret_pressure, struct error *err);
 
 #endif

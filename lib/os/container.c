@@ -13,6 +13,7 @@
 #include <grp.h>
 #include <linux/openat2.h>
 #include <sched.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -21,7 +22,6 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/quote.h"
@@ -303,7 +303,7 @@ bool container_engine_filters(const char *text)
         "* POSTROUTING -s */32 -d */32 * --dport * -j MASQUERADE",
         "* PREROUTING -d * ! -i @(docker0|br-*) -j DROP"};
 
-    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
+    for (size_t i = 0; i < countof(patterns); i++)
         if (fnmatch(patterns[i], text, FNM_EXTMATCH) == 0)
             return fnmatch("*rule @(DOCKER-USER|CNI-ADMIN) *", text, FNM_EXTMATCH) != 0;
     return false;
@@ -394,7 +394,9 @@ pid_t container_for_programs(const char *data_directory, const char *container_d
     return container != 0 ? container : -1;
 }
 
-EMBED_TEXT(container_sh, "lib/os/container.sh");
+const char container_sh[] = {
+#embed "container.sh"
+    , 0};
 
 const char *container_script(struct arena *arena, const char *data_directory, const char *script)
 {

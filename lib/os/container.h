@@ -8,7 +8,6 @@
 #ifndef ORDEAL_LIB_CONTAINER_H
 #define ORDEAL_LIB_CONTAINER_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "lib/base/arena.h"
@@ -86,13 +85,13 @@ bool container_may_serve(const char *data_directory);
 /* A script for root on the member's host, which compares that with the running server. */
 const char *container_check_script(struct arena *arena, const struct container_claim *claim);
 /* Reads its output. STATUS_REFUSED: not supported. STATUS_INVALID: a key is missing or wrong. */
-MUST_CHECK enum status container_check_result(const char *output, struct error *err);
+enum status container_check_result(const char *output, struct error *err);
 
 /* The way into a container, for process.c. Others set `container` in their process_spec. */
 struct container_entry;
 /* With `or_host`, that process need not be in a container. */
-MUST_CHECK enum status container_open(struct arena *arena, pid_t container, bool or_host,
-                                      struct container_entry **ret_entry, struct error *err);
+enum status container_open(struct arena *arena, pid_t container, bool or_host,
+                           struct container_entry **ret_entry, struct error *err);
 /* fork(), with the child in the container's PID namespace. */
 pid_t container_fork(const struct container_entry *entry);
 /* In that child, one enters the rest, and the other becomes its user for good. They set errno. */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/os/daemon_config.h"
 
-#include "lib/base/embed.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
 
-EMBED_TEXT(daemon_config_sh, "lib/os/daemon_config.sh");
+static const char daemon_config_sh[] = {
+#embed "daemon_config.sh"
+    , 0};
 
 const char *daemon_config_script(struct arena *arena, const char *script)
 {

@@ -6,7 +6,6 @@
 #ifndef ORDEAL_LIB_OS_ENTRIES_H
 #define ORDEAL_LIB_OS_ENTRIES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"

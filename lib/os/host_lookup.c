@@ -66,7 +66,7 @@ static void add_address(struct answer *answer, const struct addrinfo *found)
     answer->count++;
 }
 
-static _Noreturn void look_up_and_exit(const char *host, int fd)
+[[noreturn]] static void look_up_and_exit(const char *host, int fd)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *list = NULL;

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_HOST_LOOKUP_H
 #define ORDEAL_LIB_HOST_LOOKUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"

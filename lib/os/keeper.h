@@ -7,7 +7,6 @@
 #ifndef ORDEAL_LIB_OS_KEEPER_H
 #define ORDEAL_LIB_OS_KEEPER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -21,11 +20,10 @@ struct keeper {
 };
 
 /* If the parent dies, `earlier` (or NULL) is dismissed only when this one has exited. */
-MUST_CHECK enum status keeper_start(void (*run)(void *argument), void *argument,
-                                    const struct keeper *earlier, struct keeper *ret_keeper,
-                                    struct error *err);
+enum status keeper_start(void (*run)(void *argument), void *argument, const struct keeper *earlier,
+                         struct keeper *ret_keeper, struct error *err);
 /* Blocks until the keeper's next keeper_tell(), and returns that outcome. */
-MUST_CHECK enum status keeper_hear(const struct keeper *keeper, struct error *err);
+enum status keeper_hear(const struct keeper *keeper, struct error *err);
 /* Tells it to finish; it can still be heard. */
 void keeper_dismiss(const struct keeper *keeper);
 /* Dismisses it, and waits until it has exited. */

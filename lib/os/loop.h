@@ -9,7 +9,6 @@
 #ifndef ORDEAL_LIB_LOOP_H
 #define ORDEAL_LIB_LOOP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/error.h"
@@ -17,7 +16,7 @@
 struct loop;
 typedef uint64_t loop_handle;
 
-MUST_CHECK enum status loop_new(struct loop **ret_loop, struct error *err);
+enum status loop_new(struct loop **ret_loop, struct error *err);
 void loop_free(struct loop *loop); /* closes nothing that callers passed in */
 
 /* `events` are poll(2)'s; the callback gets what happened (POLLHUP and POLLERR included). */
@@ -35,9 +34,9 @@ loop_handle loop_on_signal(struct loop *loop, int signal, void (*call)(void *arg
 void loop_remove(struct loop *loop, loop_handle handle); /* unknown handles are ignored */
 
 /* Wait for at most timeout_ms (-1: for ever) and run what is due. */
-MUST_CHECK enum status loop_turn(struct loop *loop, int timeout_ms, struct error *err);
+enum status loop_turn(struct loop *loop, int timeout_ms, struct error *err);
 /* Turn until loop_stop(). */
-MUST_CHECK enum status loop_run(struct loop *loop, struct error *err);
+enum status loop_run(struct loop *loop, struct error *err);
 void loop_stop(struct loop *loop);
 
 #endif

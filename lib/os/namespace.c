@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <linux/sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <sys/syscall.h>
@@ -54,7 +55,7 @@ enum status namespace_enter(pid_t pid, int flags, struct error *err)
 {
     char name[64];
 
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         if ((flags & kinds[i].flag) == 0)
             continue;
         snprintf(name, sizeof(name), "/proc/%d/ns/%s", (int) pid, kinds[i].name);

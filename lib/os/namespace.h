@@ -28,12 +28,12 @@ enum {
  * value. Descriptors are inherited, signals are not blocked; it does not die with its parent
  * unless it asks for that. With CLONE_NEWPID it is pid 1 there.
  */
-MUST_CHECK enum status namespace_fork(int flags, int (*run)(void *), void *argument,
-                                      struct process *ret_process, struct error *err);
+enum status namespace_fork(int flags, int (*run)(void *), void *argument,
+                           struct process *ret_process, struct error *err);
 /*
  * Move this process into namespaces of process `pid`. A PID namespace counts for children only;
  * after CLONE_NEWNS the working directory is that mount namespace's root.
  */
-MUST_CHECK enum status namespace_enter(pid_t pid, int flags, struct error *err);
+enum status namespace_enter(pid_t pid, int flags, struct error *err);
 
 #endif

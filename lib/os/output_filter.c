@@ -77,7 +77,7 @@ static void catch_up(struct redact_stream *stream)
     write_ready(stream);
 }
 
-static _Noreturn void copy_all(void)
+[[noreturn]] static void copy_all(void)
 {
     struct redact_stream stream = redact_stream(MESSAGE_BYTES, NULL);
     struct pollfd fds[] = {{.fd = PIPE, .events = POLLIN}, {.fd = CONTROL, .events = POLLIN}};

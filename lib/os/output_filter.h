@@ -18,8 +18,7 @@ struct output_filter {
 };
 
 /* The caller keeps `output`. */
-MUST_CHECK enum status output_filter_start(int output, struct output_filter *ret_filter,
-                                           struct error *err);
+enum status output_filter_start(int output, struct output_filter *ret_filter, struct error *err);
 /* After the command has ended: waits until what it wrote is copied, but not for its daemons. */
 void output_filter_end(struct output_filter *filter);
 #define OWNED_OUTPUT_FILTER __attribute__((cleanup(output_filter_end)))

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_OWN_PROCESS_H
 #define ORDEAL_LIB_OWN_PROCESS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/error.h"
@@ -20,7 +19,6 @@ void own_signals_reset(void);
  */
 bool own_oom_score_set(int score);
 /* Absolute path of the program of that name in the folder of this one. */
-MUST_CHECK enum status own_program_beside(char *path, size_t size, const char *name,
-                                          struct error *err);
+enum status own_program_beside(char *path, size_t size, const char *name, struct error *err);
 
 #endif

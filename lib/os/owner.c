@@ -8,10 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/base/embed.h"
 #include "lib/kernel/proc.h"
 
-EMBED_TEXT(owner_sh, "lib/os/owner.sh");
+const char owner_sh[] = {
+#embed "owner.sh"
+    , 0};
 
 enum { NOBODY = 65534 };
 

@@ -8,7 +8,6 @@
 #define ORDEAL_LIB_OWNER_H
 
 #include <pwd.h>
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "lib/base/arena.h"

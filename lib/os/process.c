@@ -126,7 +126,7 @@ static void build_environment(struct child_plan *plan, struct arena *arena)
         add_variable(plan->environment, &count, arena_strdup(arena, base[i]));
 }
 
-static _Noreturn void child_fails(const struct child_plan *plan, const char *step)
+[[noreturn]] static void child_fails(const struct child_plan *plan, const char *step)
 {
     struct start_failure failure = {.errnum = errno};
 
@@ -191,7 +191,7 @@ static void child_reaper(struct child_plan *plan)
 }
 
 /* A reaper keeps the agent's privileges, except in a container, whose processes can see it. */
-static _Noreturn void child_runs(struct child_plan *plan)
+[[noreturn]] static void child_runs(struct child_plan *plan)
 {
     own_signals_reset();
     if (plan->spec->service)

@@ -16,7 +16,6 @@
 #define ORDEAL_LIB_PROCESS_H
 
 #include <linux/filter.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -67,8 +66,8 @@ void process_result_done(struct process_result *result);
  * `ret_result` is filled in all these cases and may be NULL. If it is not, a program that exited 0
  * but printed more than `output` holds gives STATUS_PROTOCOL.
  */
-MUST_CHECK enum status process_run(const struct process_spec *spec,
-                                   struct process_result *ret_result, struct error *err);
+enum status process_run(const struct process_spec *spec, struct process_result *ret_result,
+                        struct error *err);
 
 struct process {
     pid_t pid;    /* of the program or of its reaper */
@@ -83,24 +82,24 @@ struct process {
 void process_use_reapers(void);
 
 /* Start and return at once; the caller waits on pidfd and reaps with process_reap(). */
-MUST_CHECK enum status process_start(const struct process_spec *spec, struct process *ret_process,
-                                     struct error *err);
+enum status process_start(const struct process_spec *spec, struct process *ret_process,
+                          struct error *err);
 /* The same, with these descriptors as its stdin, stdout and stderr. The caller keeps them. */
-MUST_CHECK enum status process_start_on(const struct process_spec *spec, const int fds[3],
-                                        struct process *ret_process, struct error *err);
+enum status process_start_on(const struct process_spec *spec, const int fds[3],
+                             struct process *ret_process, struct error *err);
 /* The same with a seccomp(2) filter. Without CAP_SYS_ADMIN, the child cannot gain privileges. */
-MUST_CHECK enum status process_start_filtered(const struct process_spec *spec, const int fds[3],
-                                              const struct sock_fprog *filter,
-                                              struct process *ret_process, struct error *err);
+enum status process_start_filtered(const struct process_spec *spec, const int fds[3],
+                                   const struct sock_fprog *filter, struct process *ret_process,
+                                   struct error *err);
 /*
  * Fork a child of this program that runs `run(argument)` and exits with its value; it dies with
  * its parent and has a process group of its own. Descriptors are inherited.
  */
-MUST_CHECK enum status process_fork(int (*run)(void *), void *argument, struct process *ret_process,
-                                    struct error *err);
+enum status process_fork(int (*run)(void *), void *argument, struct process *ret_process,
+                         struct error *err);
 /* Wait until the deadline and reap; STATUS_TIMEOUT leaves it running. */
-MUST_CHECK enum status process_reap(struct process *process, int64_t deadline_ns, int *ret_wait,
-                                    struct error *err);
+enum status process_reap(struct process *process, int64_t deadline_ns, int *ret_wait,
+                         struct error *err);
 /* SIGKILL its process group. Do not use kill() for that: it would hit only the reaper. */
 void process_abort(const struct process *process);
 /* The same, and reap; safe on {.pidfd = -1}. */
@@ -114,7 +113,7 @@ struct process_id {
 };
 
 /* STATUS_NOT_FOUND when there is no such process or it is a zombie. */
-MUST_CHECK enum status process_identify(pid_t pid, struct process_id *ret_id, struct error *err);
+enum status process_identify(pid_t pid, struct process_id *ret_id, struct error *err);
 /* True when that very process exists and is not a zombie. */
 bool process_alive(struct process_id id);
 /* State letter of proc(5) ('R', 'S', 'D', 'T', 'Z' ...), 0 when it is gone. */
@@ -136,10 +135,9 @@ bool process_doomed(struct process_id id);
  * Signal that very process. STATUS_NOT_FOUND when it is gone; STATUS_REFUSED for pid 1, this
  * process and its ancestors.
  */
-MUST_CHECK enum status process_signal(struct process_id id, int signal, struct error *err);
+enum status process_signal(struct process_id id, int signal, struct error *err);
 /* Wait until that very process has ended. */
-MUST_CHECK enum status process_wait_gone(struct process_id id, int64_t deadline_ns,
-                                         struct error *err);
+enum status process_wait_gone(struct process_id id, int64_t deadline_ns, struct error *err);
 /* The "NAME=value" with which it was started, up to NULL; none if they cannot be read. */
 const char **process_environment(struct arena *arena, pid_t pid);
 /*

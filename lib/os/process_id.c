@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -93,7 +94,7 @@ static bool has_kill_pending(pid_t pid)
 
     if (proc_read(pid, "status", text, sizeof text) <= 0)
         return false;
-    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++) {
+    for (size_t i = 0; i < countof(labels); i++) {
         const char *line = strstr(text, labels[i]);
         if (line != NULL)
             pending =

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/os/program_error.h"
 
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <string.h>
 
 enum { LINE_BYTES = 400 };
@@ -50,7 +50,7 @@ struct lines {
 
 static enum rank rank_of(const char *line)
 {
-    for (size_t i = 0; i < sizeof marks / sizeof marks[0]; i++)
+    for (size_t i = 0; i < countof(marks); i++)
         if (strcasestr(line, marks[i].words) != NULL)
             return marks[i].rank;
     return RANK_OTHER;
@@ -157,7 +157,7 @@ bool program_error_is_local(const char *text)
                                         "disk quota exceeded", "too many open files",
                                         "cannot allocate memory"};
 
-    for (size_t i = 0; i < sizeof signs / sizeof signs[0]; i++)
+    for (size_t i = 0; i < countof(signs); i++)
         if (strcasestr(text, signs[i]) != NULL)
             return true;
     return false;

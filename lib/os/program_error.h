@@ -6,8 +6,6 @@
 #ifndef ORDEAL_LIB_PROGRAM_ERROR_H
 #define ORDEAL_LIB_PROGRAM_ERROR_H
 
-#include <stdbool.h>
-
 #include "lib/base/arena.h"
 
 enum { PROGRAM_ERROR_BYTES = 600 };

@@ -34,8 +34,7 @@ void program_explain_file(int fd, off_t offset, struct error *err);
 /* That part, or its last lines if it is long. */
 const char *program_file_end(struct arena *arena, int fd, off_t offset);
 /* process_start(), with stdout and stderr in a file in memory, which the caller closes. */
-MUST_CHECK enum status program_start_captured(const struct process_spec *spec,
-                                              struct process *ret_process, int *ret_output,
-                                              struct error *err);
+enum status program_start_captured(const struct process_spec *spec, struct process *ret_process,
+                                   int *ret_output, struct error *err);
 
 #endif

@@ -63,7 +63,7 @@ static void kill_descendants(void)
     }
 }
 
-static _Noreturn void end_with(int wait_status)
+[[noreturn]] static void end_with(int wait_status)
 {
     if (WIFSIGNALED(wait_status)) {
         sigset_t others;
@@ -76,7 +76,7 @@ static _Noreturn void end_with(int wait_status)
     _exit(WEXITSTATUS(wait_status));
 }
 
-static _Noreturn void reap(pid_t program, int lifeline, const sigset_t *signals)
+[[noreturn]] static void reap(pid_t program, int lifeline, const sigset_t *signals)
 {
     prctl(PR_SET_DUMPABLE, 0L, 0L, 0L, 0L); /* it has the agent's memory, and may raise SIGSEGV */
     title_set("ordeal-reaper");             /* so that `killall ordeald` spares it */

@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -97,11 +98,11 @@ static bool add_devices(struct arena *arena)
                  chdir(ROOT "/dev") == 0 && symlink("/proc/self/fd", "fd") == 0 &&
                  symlink(".", "shm") == 0;
 
-    for (size_t i = 0; added && i < sizeof devices / sizeof devices[0]; i++)
+    for (size_t i = 0; added && i < countof(devices); i++)
         added =
             mknod(devices[i], S_IFREG, 0) == 0 &&
             mount(arena_printf(arena, "/dev/%s", devices[i]), devices[i], NULL, MS_BIND, NULL) == 0;
-    for (size_t i = 0; added && i < sizeof streams / sizeof streams[0]; i++)
+    for (size_t i = 0; added && i < countof(streams); i++)
         added = symlink(arena_printf(arena, "fd/%zu", i), streams[i]) == 0;
     return added;
 }

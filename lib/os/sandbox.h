@@ -8,7 +8,6 @@
 #ifndef ORDEAL_LIB_OS_SANDBOX_H
 #define ORDEAL_LIB_OS_SANDBOX_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 struct sandbox {

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_UNIT_H
 #define ORDEAL_LIB_UNIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -33,10 +32,9 @@ const char *unit_name_of(struct arena *arena, const char *root, pid_t pid);
 /* The system service or scope whose cgroup this is (lib/os/cgroup.h), on cgroup v2; else NULL. */
 const char *unit_name_of_group(const char *group);
 /* STATUS_NOT_FOUND unless the process runs in a system service other than the caller's. */
-MUST_CHECK enum status unit_of(struct arena *arena, pid_t pid, struct unit *ret_unit,
-                               struct error *err);
-MUST_CHECK enum status unit_show(struct arena *arena, const char *name, struct unit *ret_unit,
-                                 struct error *err);
+enum status unit_of(struct arena *arena, pid_t pid, struct unit *ret_unit, struct error *err);
+enum status unit_show(struct arena *arena, const char *name, struct unit *ret_unit,
+                      struct error *err);
 /* The unit around the process for which a running systemd-oomd kills, or NULL. */
 const char *unit_watched_by_oomd(struct arena *arena, pid_t pid);
 /* Without a call of systemctl. False says nothing. */
@@ -45,7 +43,7 @@ bool unit_surely_runs(const char *name);
 bool unit_stays_down(const struct unit *unit);
 bool unit_restarts(const struct unit *unit, enum unit_end end);
 /* Also beyond its start limit. Does not wait for the service. */
-MUST_CHECK enum status unit_start(const char *name, struct error *err);
-MUST_CHECK enum status unit_reload_manager(struct error *err);
+enum status unit_start(const char *name, struct error *err);
+enum status unit_reload_manager(struct error *err);
 
 #endif

@@ -102,11 +102,10 @@ static void measure_followed(struct proc_work *last)
 }
 
 /* It must not keep the job's locks and connections open. */
-static int run_monitor(void *argument)
+static int run_monitor(void *)
 {
     struct proc_work last = {0};
 
-    (void) argument;
     output = dup2(output, STDOUT_FILENO);
     own_descriptors_close(3U, UINT_MAX, CLOSE_NOW);
     if (stage.followed != 0)

@@ -3,8 +3,6 @@
 #ifndef ORDEAL_LIB_PG_ARCHIVE_COMMAND_H
 #define ORDEAL_LIB_PG_ARCHIVE_COMMAND_H
 
-#include <stdbool.h>
-
 /* It keeps archive_mode on without an archive. An empty command may mean an archive_library. */
 bool archive_command_discards(const char *command);
 

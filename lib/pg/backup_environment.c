@@ -8,6 +8,7 @@
 
 #include <fcntl.h>
 #include <regex.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -83,7 +84,7 @@ static const char *settings_of(struct arena *arena, const char *data, pid_t cont
         if (strncmp(*variable, "PG", strlen("PG")) == 0)
             text = arena_printf(arena, "%s%s\n", text, *variable);
     }
-    for (size_t i = 0; i < (config[0] != '\0' ? 1 : sizeof endings / sizeof *endings); i++) {
+    for (size_t i = 0; i < (config[0] != '\0' ? 1 : countof(endings)); i++) {
         const char *path =
             config[0] != '\0' ? config : arena_printf(arena, "%s/.walg.%s", home, endings[i]);
 
@@ -124,7 +125,7 @@ const char *const *backup_environment(struct arena *arena, const char *data, pid
     const char *lock_file =
         text_of(arena, arena_printf(arena, "%s/postmaster.pid", data), O_NOFOLLOW);
     long port = strtol(line_of(arena, lock_file, LINE_PORT), NULL, 10);
-    size_t count = sizeof marks / sizeof *marks;
+    size_t count = countof(marks);
 
     memcpy(variables, marks, sizeof marks);
     if (port <= 0)

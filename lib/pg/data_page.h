@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_PG_DATA_PAGE_H
 #define ORDEAL_LIB_PG_DATA_PAGE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

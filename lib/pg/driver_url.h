@@ -7,7 +7,7 @@
 #include "lib/base/error.h"
 
 /* The same for libpq; a string of libpq's stays as it is. An error shows no part of a password. */
-MUST_CHECK enum status driver_url_translate(struct arena *arena, const char *text,
-                                            const char **ret_text, struct error *err);
+enum status driver_url_translate(struct arena *arena, const char *text, const char **ret_text,
+                                 struct error *err);
 
 #endif

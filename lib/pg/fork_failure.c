@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/pg/fork_failure.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 /* glibc says "Cannot allocate memory", and musl "Out of memory". */
@@ -25,7 +26,7 @@ const char *fork_failure_text(const char *code)
         {FORK_OUT_OF_MEMORY, "could not fork: out of memory"},
         {FORK_SUSPECTED, "sent an error before TLS, probably because it could not fork"}};
 
-    for (size_t i = 0; code != NULL && i < sizeof texts / sizeof texts[0]; i++)
+    for (size_t i = 0; code != NULL && i < countof(texts); i++)
         if (strcmp(code, texts[i][0]) == 0)
             return texts[i][1];
     return NULL;

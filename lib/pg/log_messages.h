@@ -3,7 +3,6 @@
 #ifndef ORDEAL_LIB_PG_LOG_MESSAGES_H
 #define ORDEAL_LIB_PG_LOG_MESSAGES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum log_text {

@@ -2,7 +2,6 @@
 #include "lib/pg/newest_object.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

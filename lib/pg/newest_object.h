@@ -7,7 +7,6 @@
 #ifndef ORDEAL_LIB_NEWEST_OBJECT_H
 #define ORDEAL_LIB_NEWEST_OBJECT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

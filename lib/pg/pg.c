@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,10 +39,8 @@ static void add(struct parameters *parameters, const char *keyword, const char *
     parameters->values[parameters->count++] = value;
 }
 
-static void drop_notice(void *argument, const PGresult *result)
+static void drop_notice(void *, const PGresult *)
 {
-    (void) argument;
-    (void) result;
 }
 
 /* libpq's text without secrets and line ends: "a\n\tb\n" -> "a; b". */
@@ -401,7 +400,7 @@ static bool may_be_balanced(const char *sql)
 {
     static const char *const reads[] = {"SELECT", "WITH", "COPY", "EXPLAIN"};
 
-    for (size_t i = 0; i < sizeof reads / sizeof reads[0]; i++)
+    for (size_t i = 0; i < countof(reads); i++)
         if (strncmp(sql, reads[i], strlen(reads[i])) == 0)
             return getenv(PG_URL_VARIABLE) != NULL;
     return false;

@@ -10,7 +10,6 @@
 #define ORDEAL_LIB_PG_H
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/error.h"
@@ -53,15 +52,15 @@ static inline void owned_pg_result(PGresult **result)
  * target gets no settings, and one for replication only PG_SESSION_STARTUP.
  * STATUS_UNREACHABLE: nobody answered; STATUS_DATABASE: PostgreSQL refused (SQLSTATE in detail).
  */
-MUST_CHECK enum status pg_connect(const struct pg_target *target, int64_t deadline_ns,
-                                  PGconn **ret_connection, struct error *err);
+enum status pg_connect(const struct pg_target *target, int64_t deadline_ns, PGconn **ret_connection,
+                       struct error *err);
 /*
  * Begin an asynchronous connection, with PG_SESSION_STARTUP; for load and probes, which drive it
  * with PQconnectPoll() under a deadline of their own. Notices are dropped until the caller sets a
  * receiver. Messages are verbose, so that pg_connect_sqlstate() works.
  */
-MUST_CHECK enum status pg_connect_start(const struct pg_target *target, PGconn **ret_connection,
-                                        struct error *err);
+enum status pg_connect_start(const struct pg_target *target, PGconn **ret_connection,
+                             struct error *err);
 /* SQLSTATE with which the server refused; false and "" when no server answered. */
 enum { PG_SQLSTATE_SIZE = 6 };
 #define PG_CANNOT_CONNECT_NOW "57P03" /* starting up, in recovery, shutting down */
@@ -73,28 +72,28 @@ enum status pg_connect_error(const PGconn *connection, const struct pg_target *t
  * One statement. Any status but a result or a command's tag is an error: STATUS_DATABASE with the
  * SQLSTATE in err->detail. On STATUS_TIMEOUT the statement is cancelled and the connection is done.
  */
-MUST_CHECK enum status pg_query(PGconn *connection, const char *sql, int64_t deadline_ns,
-                                PGresult **ret_result, struct error *err);
-MUST_CHECK enum status pg_query_params(PGconn *connection, const char *sql, int count,
-                                       const char *const *values, int64_t deadline_ns,
-                                       PGresult **ret_result, struct error *err);
+enum status pg_query(PGconn *connection, const char *sql, int64_t deadline_ns,
+                     PGresult **ret_result, struct error *err);
+enum status pg_query_params(PGconn *connection, const char *sql, int count,
+                            const char *const *values, int64_t deadline_ns, PGresult **ret_result,
+                            struct error *err);
 /*
  * First column of the first row as text (empty for NULL), in the caller's buffer. STATUS_NOT_FOUND
  * without a row, STATUS_INVALID when the text does not fit.
  */
-MUST_CHECK enum status pg_query_text(PGconn *connection, const char *sql, int64_t deadline_ns,
-                                     char *text, size_t size, struct error *err);
+enum status pg_query_text(PGconn *connection, const char *sql, int64_t deadline_ns, char *text,
+                          size_t size, struct error *err);
 /*
  * COPY ... TO STDOUT: `take` gets each message of data as it comes and may end it by returning
  * another status than STATUS_OK, which is then returned; the connection is done after an error.
  */
-MUST_CHECK enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns,
-                                   enum status (*take)(void *argument, const char *data,
-                                                       size_t length, struct error *err),
-                                   void *argument, struct error *err);
+enum status pg_copy_out(PGconn *connection, const char *sql, int64_t deadline_ns,
+                        enum status (*take)(void *argument, const char *data, size_t length,
+                                            struct error *err),
+                        void *argument, struct error *err);
 /* Starts a replication stream, which is then read with PQgetCopyData(). */
-MUST_CHECK enum status pg_stream_start(PGconn *connection, const char *command, int64_t deadline_ns,
-                                       struct error *err);
+enum status pg_stream_start(PGconn *connection, const char *command, int64_t deadline_ns,
+                            struct error *err);
 /* Why that stream has ended. Never STATUS_OK. */
 enum status pg_stream_error(PGconn *connection, struct error *err);
 /* "0/3000148" <-> 0x3000148; 0 for an empty or malformed text. */
@@ -102,7 +101,6 @@ uint64_t pg_lsn_parse(const char *text);
 enum { PG_LSN_TEXT_SIZE = 20 };
 void pg_lsn_text(uint64_t lsn, char text[PG_LSN_TEXT_SIZE]);
 /* Read a password file's first line; refuses one that group or others can read. */
-MUST_CHECK enum status pg_password(const char *path, char *password, size_t size,
-                                   struct error *err);
+enum status pg_password(const char *path, char *password, size_t size, struct error *err);
 
 #endif

@@ -18,7 +18,7 @@ const char *pg_as_creator(struct arena *arena, PGconn *connection, const char *s
  * Waits until no other session has a lock in the schema; STATUS_TIMEOUT names one that has. A DROP
  * that waited instead would hold up, and then break, each pg_dump that starts meanwhile.
  */
-MUST_CHECK enum status pg_await_unlocked(PGconn *connection, const char *schema,
-                                         int64_t deadline_ns, struct error *err);
+enum status pg_await_unlocked(PGconn *connection, const char *schema, int64_t deadline_ns,
+                              struct error *err);
 
 #endif

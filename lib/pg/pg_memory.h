@@ -12,7 +12,6 @@
 #ifndef ORDEAL_LIB_PG_MEMORY_H
 #define ORDEAL_LIB_PG_MEMORY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/pg/pg_processes.h"
@@ -38,9 +37,8 @@ void pg_memory_add(struct pg_memory *memory, const struct pg_memory *other);
 /* What ending the process would give back: own memory, in swap or not, and its page tables. */
 int64_t pg_memory_held_kib(const struct pg_memory *memory);
 /* Every process of the server, now. A server that is down has none, which is no error. */
-MUST_CHECK enum status pg_memory_survey(const char *data_directory,
-                                        struct pg_memory_sum ret_sums[PG_CLASSES],
-                                        struct error *err);
+enum status pg_memory_survey(const char *data_directory, struct pg_memory_sum ret_sums[PG_CLASSES],
+                             struct error *err);
 
 /* What a server has in swap, without the other processes of its cgroup. */
 struct pg_swap {

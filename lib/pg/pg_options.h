@@ -14,9 +14,9 @@ int pg_libpq_version(void);
  */
 char *pg_option(struct arena *arena, PGconn *connection, const char *keyword);
 /* Refuses a variable with a security option that this libpq does not read. */
-MUST_CHECK enum status pg_options_check_environment(struct error *err);
+enum status pg_options_check_environment(struct error *err);
 /* Refuses a password that a wrong separator has made part of another value, which gets printed. */
-MUST_CHECK enum status pg_options_check_values(PGconn *connection, struct error *err);
+enum status pg_options_check_values(PGconn *connection, struct error *err);
 /* STATUS_INVALID with libpq's `message` about the connection string `text`, without any value. */
 enum status pg_options_error(const char *message, const char *text, struct error *err);
 /* In this libpq or a newer one. */

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -32,7 +33,7 @@ static const char *const class_names[] = {
     [PG_AUTOVACUUM] = "autovacuum",     [PG_OTHER] = "other",
 };
 
-enum { CLASS_COUNT = sizeof class_names / sizeof class_names[0] };
+enum { CLASS_COUNT = countof(class_names) };
 
 /* First words of the titles that PostgreSQL 13 to 19 give their auxiliary processes. */
 static const struct {
@@ -85,7 +86,7 @@ static bool begins_with_words(const char *text, const char *words)
 
 static bool auxiliary_class(const char *title, enum pg_class *ret_class)
 {
-    for (size_t i = 0; i < sizeof title_table / sizeof title_table[0]; i++) {
+    for (size_t i = 0; i < countof(title_table); i++) {
         if (begins_with_words(title, title_table[i].words)) {
             *ret_class = title_table[i].class;
             return true;

@@ -50,8 +50,8 @@ struct pg_processes {
  * found too: by their working directory, which is the data directory. A file system that failed
  * does not hide its server.
  */
-MUST_CHECK enum status pg_processes_list(struct arena *arena, const char *data_directory,
-                                         struct pg_processes *ret_processes, struct error *err);
+enum status pg_processes_list(struct arena *arena, const char *data_directory,
+                              struct pg_processes *ret_processes, struct error *err);
 /* The postmaster that postmaster.pid names, if it runs in that directory; 0: there is none. */
 pid_t pg_postmaster(const char *data_directory);
 /* Does postmaster.pid say that it accepts connections, or replays with hot_standby = off? */
@@ -66,7 +66,6 @@ bool pg_process_class(pid_t pid, enum pg_class *ret_class);
 enum pg_class pg_class_of_title(const char *title);
 const char *pg_class_name(enum pg_class class);
 /* STATUS_INVALID with the known names when it is none. */
-MUST_CHECK enum status pg_class_from_name(const char *name, enum pg_class *ret_class,
-                                          struct error *err);
+enum status pg_class_from_name(const char *name, enum pg_class *ret_class, struct error *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/pg/pg_progress.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,7 +60,7 @@ static const char *repair_of(const struct proc_stat *process, const char *data_d
                    {"pgbackrest", "restore", "restoring a backup"}};
     char line[4096];
 
-    for (size_t i = 0; i < sizeof repairs / sizeof repairs[0]; i++) {
+    for (size_t i = 0; i < countof(repairs); i++) {
         const char *argument = repairs[i].argument != NULL ? repairs[i].argument : data_directory;
         ssize_t length = strstr(process->name, repairs[i].program) != NULL
                              ? proc_read(process->pid, "cmdline", line, sizeof line)

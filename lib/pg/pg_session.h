@@ -9,8 +9,6 @@
 #ifndef ORDEAL_LIB_PG_SESSION_H
 #define ORDEAL_LIB_PG_SESSION_H
 
-#include <stdbool.h>
-
 #include "lib/base/buffer.h"
 
 enum pg_session_kind {

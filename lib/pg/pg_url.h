@@ -44,8 +44,8 @@ struct pg_url {
 /* Of what names no file: is it meant as one, even if it is malformed? */
 bool pg_is_url(const char *text);
 /* Opens no connection. An error never quotes the string. */
-MUST_CHECK enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *ret_url,
-                                    struct error *err);
+enum status pg_url_parse(struct arena *arena, const char *text, struct pg_url *ret_url,
+                         struct error *err);
 /* "HOST", "HOST:PORT" or "[IPV6]:PORT"; false if it is none of these. */
 bool pg_host_parse(struct arena *arena, const char *text, int default_port,
                    struct pg_host *ret_host);
@@ -56,9 +56,8 @@ struct pg_target pg_url_target(const struct pg_url *url, const struct pg_host *h
  * Connects to the first host that is not read-only. Unless that is a pooler, the session has the
  * settings of PG_SESSION_CONTROL.
  */
-MUST_CHECK enum status pg_url_connect(const struct pg_url *url, const char *application,
-                                      int64_t deadline_ns, PGconn **ret_connection,
-                                      struct error *err);
+enum status pg_url_connect(const struct pg_url *url, const char *application, int64_t deadline_ns,
+                           PGconn **ret_connection, struct error *err);
 /* The workload's schema. Several runs may share a database, so each has its own. */
 const char *pg_url_schema(struct arena *arena, const char *run);
 /* The name of a server in ledgers and reports, which is the `index`th of its list. */

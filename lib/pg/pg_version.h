@@ -13,6 +13,6 @@ enum {
 };
 
 /* STATUS_UNSUPPORTED beyond PG_NEWEST_FORMAT, where a changed format would look like damage. */
-MUST_CHECK enum status pg_version_check_format(int version, const char *files, struct error *err);
+enum status pg_version_check_format(int version, const char *files, struct error *err);
 
 #endif

@@ -2,6 +2,7 @@
 #include "lib/pg/setting_secrets.h"
 
 #include <openssl/sha.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
@@ -102,7 +103,7 @@ static void hide_item(struct hiding *self, const char *stored_as, json_t *item)
 
     if (strcmp(json_text(item, "_type", ""), "enum") == 0 && !setting_is_custom(name))
         return;
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+    for (size_t i = 0; i < countof(members); i++)
         if (json_is_string(json_object_get(item, members[i])))
             hide_member(self, item, members[i],
                         setting_is_secret(name, known, json_text(item, members[i], "")));
@@ -174,9 +175,9 @@ static void hide_all(struct hiding *self, json_t *json)
 
     if (!json_is_object(json))
         return;
-    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++)
+    for (size_t i = 0; i < countof(lists); i++)
         hide_items(self, json_object_get(json, lists[i]));
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+    for (size_t i = 0; i < countof(parts); i++)
         hide_all(self, json_object_get(json, parts[i]));
     hide_patroni_config(self, json);
     hide_text(json);

@@ -10,7 +10,6 @@
 #define ORDEAL_LIB_PG_SETTING_SECRETS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 /* A setting of an extension or an application. Each of its values counts as a secret. */
 bool setting_is_custom(const char *name);

@@ -2,6 +2,7 @@
 #include "lib/pg/setting_value.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -17,7 +18,7 @@ static double size_of(const char *unit)
                  {"GB", 0x1p30}, {"TB", 0x1p40}, {"us", 1},      {"ms", 1e3},
                  {"s", 1e6},     {"min", 6e7},   {"h", 36e8},    {"d", 864e8}};
 
-    for (size_t i = 0; i < sizeof units / sizeof units[0]; i++)
+    for (size_t i = 0; i < countof(units); i++)
         if (strcmp(units[i].name, unit) == 0)
             return units[i].size;
     return 0;

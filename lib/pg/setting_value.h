@@ -3,8 +3,6 @@
 #ifndef ORDEAL_LIB_PG_SETTING_VALUE_H
 #define ORDEAL_LIB_PG_SETTING_VALUE_H
 
-#include <stdbool.h>
-
 #include "lib/base/arena.h"
 
 /* In bytes or microseconds. False if the text is no number with a known unit. */

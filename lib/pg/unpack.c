@@ -4,7 +4,7 @@
 
 #include <brotli/decode.h>
 #include <lz4frame.h>
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <stdint.h>
 #include <string.h>
 #include <zlib.h>
@@ -127,7 +127,7 @@ static const struct format *format_of(const char *name)
 {
     size_t length = strlen(name);
 
-    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+    for (size_t i = 0; i < countof(formats); i++) {
         size_t end = strlen(formats[i].suffix);
         if (length > end && strcmp(name + length - end, formats[i].suffix) == 0)
             return &formats[i];

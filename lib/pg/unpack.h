@@ -13,7 +13,7 @@ size_t unpack_suffix(const char *name);
  * The content of a file of that name, in the caller's memory. STATUS_FAILED: it is damaged, cut
  * off, or longer than `room`. STATUS_PROTOCOL: it may be encrypted, or is packed otherwise.
  */
-MUST_CHECK enum status unpack(const char *name, const void *data, size_t length, void *content,
-                              size_t room, size_t *ret_length, struct error *err);
+enum status unpack(const char *name, const void *data, size_t length, void *content, size_t room,
+                   size_t *ret_length, struct error *err);
 
 #endif

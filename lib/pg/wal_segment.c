@@ -21,8 +21,8 @@ enum {
     SWITCH = 0x40, /* of the resource manager 0 */
     KIND_MASK = 0xF0
 };
-#define RECORD_MAX (UINT32_C(1) << 30)
-#define IDS_A_FILE_NUMBER (UINT64_C(1) << 32)
+static constexpr uint32_t RECORD_MAX = UINT32_C(1) << 30;
+static constexpr uint64_t IDS_A_FILE_NUMBER = UINT64_C(1) << 32;
 
 /* XLogPageHeaderData and, from `system` on, XLogLongPageHeaderData. */
 struct page {
@@ -33,7 +33,7 @@ struct page {
     uint64_t system;
     uint32_t segment_bytes, page_bytes;
 };
-_Static_assert(sizeof(struct page) == LONG_HEADER, "the header of a first page");
+static_assert(sizeof(struct page) == LONG_HEADER, "the header of a first page");
 
 struct record {
     uint32_t length, transaction;
@@ -42,8 +42,8 @@ struct record {
     uint16_t unused;
     uint32_t crc;
 };
-_Static_assert(sizeof(struct record) == RECORD_HEADER, "the header of a record");
-_Static_assert(sizeof((struct wal_record_part){0}.header) == RECORD_HEADER, "room for it");
+static_assert(sizeof(struct record) == RECORD_HEADER, "the header of a record");
+static_assert(sizeof((struct wal_record_part){0}.header) == RECORD_HEADER, "room for it");
 
 /* --- names ------------------------------------------------------------------------------------ */
 

@@ -13,7 +13,6 @@
 #define ORDEAL_LIB_WAL_SEGMENT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -53,19 +52,19 @@ void wal_name(uint32_t timeline, uint64_t lsn, uint64_t segment_bytes, char name
  * STATUS_FAILED: it is not whole, and the message says where: "at 0/3002000: ...". `name` is the
  * file's.
  */
-MUST_CHECK enum status wal_segment_check(const char *name, const void *data, size_t length,
-                                         struct wal_segment *ret_segment, struct error *err);
+enum status wal_segment_check(const char *name, const void *data, size_t length,
+                              struct wal_segment *ret_segment, struct error *err);
 /*
  * The same, and the checksum of the record that it has with the file `before`, if it follows that
  * one. NULL: not known.
  */
-MUST_CHECK enum status wal_segment_check_after(const struct wal_segment *before, const char *name,
-                                               const void *data, size_t length,
-                                               struct wal_segment *ret_segment, struct error *err);
+enum status wal_segment_check_after(const struct wal_segment *before, const char *name,
+                                    const void *data, size_t length,
+                                    struct wal_segment *ret_segment, struct error *err);
 /* CRC-32C of a whole one, without what lies behind a switch: a standby may never have got that. */
 uint32_t wal_segment_sum(const struct wal_segment *segment, const void *data);
 /* Does `next` begin where `segment` ends, on the same server? STATUS_FAILED says why not. */
-MUST_CHECK enum status wal_segment_follows(const struct wal_segment *segment,
-                                           const struct wal_segment *next, struct error *err);
+enum status wal_segment_follows(const struct wal_segment *segment, const struct wal_segment *next,
+                                struct error *err);
 
 #endif

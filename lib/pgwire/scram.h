@@ -17,7 +17,6 @@
 #ifndef ORDEAL_LIB_SCRAM_H
 #define ORDEAL_LIB_SCRAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -55,15 +54,14 @@ struct scram {
 };
 
 /* With a binding (the hash of the server's certificate) it is SCRAM-SHA-256-PLUS; NULL: without. */
-MUST_CHECK enum status scram_begin(struct scram *ret_exchange, const uint8_t *binding,
-                                   size_t binding_length, struct error *err);
+enum status scram_begin(struct scram *ret_exchange, const uint8_t *binding, size_t binding_length,
+                        struct error *err);
 /* The server's first message, as it came: not ended by a NUL. */
-MUST_CHECK enum status scram_continue(struct scram *exchange, struct scram_keys *keys,
-                                      const char *password, const char *text, size_t length,
-                                      struct error *err);
+enum status scram_continue(struct scram *exchange, struct scram_keys *keys, const char *password,
+                           const char *text, size_t length, struct error *err);
 /* Its final one. */
-MUST_CHECK enum status scram_verify(const struct scram *exchange, const char *text, size_t length,
-                                    struct error *err);
+enum status scram_verify(const struct scram *exchange, const char *text, size_t length,
+                         struct error *err);
 
 /*
  * What a server keeps of a password, with a new salt: "SCRAM-SHA-256$4096:SALT$STORED:SERVER", as
@@ -71,14 +69,14 @@ MUST_CHECK enum status scram_verify(const struct scram *exchange, const char *te
  * a guess dearer, and each login of a client that keeps no keys as well.
  */
 enum { SCRAM_SECRET_SIZE = 160 };
-MUST_CHECK enum status scram_secret(const char *password, int iterations,
-                                    char ret_secret[SCRAM_SECRET_SIZE], struct error *err);
+enum status scram_secret(const char *password, int iterations, char ret_secret[SCRAM_SECRET_SIZE],
+                         struct error *err);
 /* Whether `secret` has that form and was made from this password. */
 bool scram_secret_matches(const char *secret, const char *password);
 
 /* The answer to a request for MD5, "md5" and 32 digits. */
 enum { MD5_ANSWER_SIZE = 36 };
-MUST_CHECK enum status md5_answer(const char *user, const char *password, const uint8_t salt[4],
-                                  char ret_answer[MD5_ANSWER_SIZE], struct error *err);
+enum status md5_answer(const char *user, const char *password, const uint8_t salt[4],
+                       char ret_answer[MD5_ANSWER_SIZE], struct error *err);
 
 #endif

@@ -227,7 +227,7 @@ static bool shake(struct wire *wire)
 
 enum wire_state wire_advance(struct wire *wire)
 {
-    static bool (*const steps[])(struct wire * wire) = {
+    static bool (*const steps[])(struct wire *wire) = {
         [STEP_BEGIN] = begin, [STEP_ASKED] = hear_answer, [STEP_SHAKE] = shake, [STEP_TALK] = talk};
 
     while (wire->state != WIRE_FAILED && steps[wire->step](wire))

@@ -18,7 +18,6 @@
 #ifndef ORDEAL_LIB_WIRE_H
 #define ORDEAL_LIB_WIRE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 
@@ -57,11 +56,11 @@ struct wire_login {
 
 struct wire_client;
 /* Copies what it needs. With `url` it blocks for one login by libpq. */
-MUST_CHECK enum status wire_client_new(const struct wire_login *login,
-                                       struct wire_client **ret_client, struct error *err);
+enum status wire_client_new(const struct wire_login *login, struct wire_client **ret_client,
+                            struct error *err);
 void wire_client_free(struct wire_client *client); /* after its connections; NULL is allowed */
 /* With `url`: one blocking login, STATUS_UNSUPPORTED if it fails. SIGPIPE stays ignored. */
-MUST_CHECK enum status wire_client_try(struct wire_client *client, struct error *err);
+enum status wire_client_try(struct wire_client *client, struct error *err);
 /* A connection failed, or led to a standby: the primary or its password may have changed. */
 void wire_client_suspect(struct wire_client *client);
 /*

@@ -32,9 +32,9 @@ struct wire_auth {
 };
 
 /* One request ('R'); the answer is appended to `out`. `ret_done`: the server is satisfied. */
-MUST_CHECK enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *secret,
-                                        struct wire_frame request, struct buffer *out,
-                                        bool *ret_done, struct error *err);
+enum status wire_auth_answer(struct wire_auth *auth, const struct wire_secret *secret,
+                             struct wire_frame request, struct buffer *out, bool *ret_done,
+                             struct error *err);
 /* A message of the client's. */
 void wire_put(struct buffer *out, char type, const void *data, size_t length);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* What connections of one user have in common. */
 #include <arpa/inet.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -25,7 +26,7 @@ static void write_startup(struct buffer *out, const struct wire_login *login)
                                  login->application != NULL ? login->application : "ordeal",
                                  "options",
                                  login->options};
-    size_t count = sizeof pairs / sizeof pairs[0] - (login->options == NULL ? 2 : 0);
+    size_t count = countof(pairs) - (login->options == NULL ? 2 : 0);
     size_t length = 2 * sizeof(uint32_t) + 1;
 
     for (size_t i = 0; i < count; i++)

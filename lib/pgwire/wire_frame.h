@@ -6,7 +6,6 @@
 #ifndef ORDEAL_LIB_WIRE_FRAME_H
 #define ORDEAL_LIB_WIRE_FRAME_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -54,10 +54,10 @@ struct wire {
 };
 
 /* Password, encryption and startup message of the next connections. */
-MUST_CHECK enum status wire_client_set(struct wire_client *client, const struct wire_login *login,
-                                       struct error *err);
+enum status wire_client_set(struct wire_client *client, const struct wire_login *login,
+                            struct error *err);
 /* The same and the server, as libpq finds them for the connection string now. */
-MUST_CHECK enum status wire_client_imitate(struct wire_client *client, struct error *err);
+enum status wire_client_imitate(struct wire_client *client, struct error *err);
 /* The user at the other end of a Unix socket. */
 bool wire_socket_user(int fd, uid_t *ret_user);
 /* For good; the first reason counts. */

@@ -11,7 +11,7 @@
 
 /* A cluster has a handful of servers; a longer list only means that some are checked again. */
 enum { KNOWN = 8 };
-#define KNOWN_NS (60 * NS_PER_SECOND)
+static constexpr int64_t KNOWN_NS = 60 * NS_PER_SECOND;
 
 /* PostgreSQL's own default comes first: another one would cost both sides a second round. */
 static const char groups[] = "P-256:X25519:P-384:P-521";

@@ -10,7 +10,6 @@
 #define ORDEAL_LIB_WIRE_TLS_H
 
 #include <openssl/ssl.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,13 +25,12 @@ struct wire_peer {
     size_t binding_length;             /* 0: its certificate has no such hash (Ed25519) */
 };
 
-MUST_CHECK enum status wire_tls_new(const char *ssl_root, struct wire_tls **ret_tls,
-                                    struct error *err);
+enum status wire_tls_new(const char *ssl_root, struct wire_tls **ret_tls, struct error *err);
 /*
  * From now on it uses the version, server name and client certificate of that established
  * connection, and accepts only the server certificates of such models.
  */
-MUST_CHECK enum status wire_tls_imitate(struct wire_tls *tls, SSL *model, struct error *err);
+enum status wire_tls_imitate(struct wire_tls *tls, SSL *model, struct error *err);
 void wire_tls_free(struct wire_tls *tls); /* NULL is allowed */
 /*
  * A client on a connected socket; SSL_connect() it. `peer` is filled by then, and must live until

@@ -7,6 +7,7 @@
  */
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,7 +37,7 @@ static const char *unsupported_option(PGconn *model)
                                              {"scram_server_key", ""},
                                              {"oauth_issuer", ""}};
 
-    for (size_t i = 0; i < sizeof allowed / sizeof allowed[0]; i++)
+    for (size_t i = 0; i < countof(allowed); i++)
         if (!option_is(model, allowed[i][0], "") && !option_is(model, allowed[i][0], allowed[i][1]))
             return allowed[i][0];
     return PQgssEncInUse(model) ? "gssencmode" : NULL;

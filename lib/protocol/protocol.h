@@ -48,10 +48,8 @@ extern const struct protocol_method protocol_methods[METHOD_COUNT];
 const struct protocol_method *protocol_find(const char *name);
 
 /* A missing, mistyped or unknown member is STATUS_INVALID. */
-MUST_CHECK enum status protocol_read_request(struct arena *arena,
-                                             const struct protocol_method *method,
-                                             const json_t *json, const void **ret_request,
-                                             struct error *err);
+enum status protocol_read_request(struct arena *arena, const struct protocol_method *method,
+                                  const json_t *json, const void **ret_request, struct error *err);
 /*
  * The tables that this reply must fit, until NULL: that of the method, and then those that hold
  * only for some replies, such as that of a server which has answered.
@@ -59,8 +57,8 @@ MUST_CHECK enum status protocol_read_request(struct arena *arena,
 const struct schema *protocol_reply_schema(const struct protocol_method *method, const json_t *json,
                                            size_t index);
 /* STATUS_PROTOCOL names the member. Unless `strict`, unknown members are ignored. */
-MUST_CHECK enum status protocol_check_reply(const struct protocol_method *method,
-                                            const json_t *json, bool strict, struct error *err);
+enum status protocol_check_reply(const struct protocol_method *method, const json_t *json,
+                                 bool strict, struct error *err);
 
 /*
  * Two arguments, or two members of a struct: the name of a method, and its request as JSON from

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "lib/rpc/ca_bundle.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -16,7 +17,7 @@ const char *ca_bundle(void)
 
     if (chosen != NULL && chosen[0] != '\0')
         return chosen;
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+    for (size_t i = 0; i < countof(paths); i++)
         if (access(paths[i], R_OK) == 0)
             return paths[i];
     return NULL;

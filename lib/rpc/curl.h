@@ -4,7 +4,6 @@
 #define ORDEAL_LIB_RPC_CURL_H
 
 #include <curl/curl.h>
-#include <stdbool.h>
 
 #include "lib/base/buffer.h"
 

@@ -6,8 +6,6 @@
 #ifndef ORDEAL_LIB_RPC_HTTP_H
 #define ORDEAL_LIB_RPC_HTTP_H
 
-#include <stdbool.h>
-
 #include "lib/base/buffer.h"
 #include "lib/base/error.h"
 
@@ -31,7 +29,7 @@ struct http_answer {
 };
 
 /* Any HTTP status is STATUS_OK. */
-MUST_CHECK enum status http_perform(const struct http_call *call, struct http_answer *answer,
-                                    struct error *err);
+enum status http_perform(const struct http_call *call, struct http_answer *answer,
+                         struct error *err);
 
 #endif

@@ -21,11 +21,10 @@ static inline void owned_pkey(EVP_PKEY **key)
 #define OWNED_X509 __attribute__((cleanup(owned_x509)))
 #define OWNED_PKEY __attribute__((cleanup(owned_pkey)))
 
-MUST_CHECK enum status pem_read_certificate(const char *path, X509 **ret_certificate,
-                                            struct error *err);
+enum status pem_read_certificate(const char *path, X509 **ret_certificate, struct error *err);
 /* Whole days until it expires, rounded down: negative once it has. False: no valid date. */
 bool pem_days_left(const X509 *certificate, int64_t *ret_days);
 /* Never prompts: a key with a passphrase is an error. */
-MUST_CHECK enum status pem_read_key(const char *path, EVP_PKEY **ret_key, struct error *err);
+enum status pem_read_key(const char *path, EVP_PKEY **ret_key, struct error *err);
 
 #endif

@@ -6,6 +6,6 @@
 #include "lib/base/error.h"
 
 /* Adds a rule to the directory's .gitignore, unless it is there. Writing a key does this first. */
-MUST_CHECK enum status pki_ignore_keys(const char *folder, struct error *err);
+enum status pki_ignore_keys(const char *folder, struct error *err);
 
 #endif

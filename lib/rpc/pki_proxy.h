@@ -9,8 +9,7 @@
 
 /* A new Ed25519 key, its certificate, and that of `files` which issued it. The caller frees them.
  */
-MUST_CHECK enum status pki_issue_proxy(const struct tls_files *files, time_t expires,
-                                       X509 **ret_issuer, X509 **ret_proxy, EVP_PKEY **ret_key,
-                                       struct error *err);
+enum status pki_issue_proxy(const struct tls_files *files, time_t expires, X509 **ret_issuer,
+                            X509 **ret_proxy, EVP_PKEY **ret_key, struct error *err);
 
 #endif

@@ -28,6 +28,6 @@ struct relay_options {
 };
 
 /* Returns STATUS_OK when either side has closed. SIGPIPE must be ignored. */
-MUST_CHECK enum status relay_run(const struct relay_options *options, struct error *err);
+enum status relay_run(const struct relay_options *options, struct error *err);
 
 #endif

@@ -11,6 +11,7 @@
 #include <netinet/tcp.h>
 #include <openssl/err.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -115,7 +116,7 @@ static void restart_timer(struct rpc *rpc, int64_t ms)
 }
 
 /* errno says what happened to the connection. */
-static enum status connection_error(struct error *err, const char *doing)
+static stored_status connection_error(struct error *err, const char *doing)
 {
     error_system(err, "%s", doing);
     if (err != NULL)
@@ -507,7 +508,7 @@ static void tune(int fd)
     };
 
     /* each makes a lost peer known sooner; none is needed for correctness */
-    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+    for (size_t i = 0; i < countof(options); i++)
         setsockopt(fd, options[i].level, options[i].name, &options[i].value, sizeof(int));
 }
 

@@ -10,7 +10,6 @@
 
 #include <jansson.h>
 #include <openssl/ssl.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/error.h"
@@ -31,17 +30,16 @@ struct rpc_events {
 };
 
 /* Take over a connected or connecting non-blocking socket. peer_name: expected CN, or NULL. */
-MUST_CHECK enum status rpc_new(struct loop *loop, SSL_CTX *context, int fd, bool server,
-                               const char *peer_name, int64_t handshake_timeout_ms,
-                               const struct rpc_events *events, void *argument,
-                               struct rpc **ret_rpc, struct error *err);
+enum status rpc_new(struct loop *loop, SSL_CTX *context, int fd, bool server, const char *peer_name,
+                    int64_t handshake_timeout_ms, const struct rpc_events *events, void *argument,
+                    struct rpc **ret_rpc, struct error *err);
 /* Start a TCP connection to address:port (non-blocking; TCP_USER_TIMEOUT and keepalive set). */
-MUST_CHECK enum status rpc_dial(const char *address, int port, int *ret_fd, struct error *err);
-MUST_CHECK enum status rpc_listen(const char *address, int port, int *ret_fd, struct error *err);
+enum status rpc_dial(const char *address, int port, int *ret_fd, struct error *err);
+enum status rpc_listen(const char *address, int port, int *ret_fd, struct error *err);
 void rpc_free(struct rpc *rpc);
 
 /* Queue a message; takes the reference. STATUS_UNREACHABLE when the connection is over. */
-MUST_CHECK enum status rpc_send(struct rpc *rpc, json_t *message, struct error *err);
+enum status rpc_send(struct rpc *rpc, json_t *message, struct error *err);
 json_t *rpc_request(int64_t id, const char *method, json_t *params); /* takes params */
 json_t *rpc_notification(const char *method, json_t *params);        /* takes params */
 json_t *rpc_result(const json_t *id, json_t *result);                /* takes result */

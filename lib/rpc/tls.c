@@ -6,6 +6,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/x509v3.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -214,7 +215,7 @@ enum status tls_check_peer(SSL *ssl, enum tls_role role, const char *name, struc
 
 static enum status verify_error(long code, struct error *err, const char *doing)
 {
-    for (size_t i = 0; i < sizeof verify_words / sizeof verify_words[0]; i++) {
+    for (size_t i = 0; i < countof(verify_words); i++) {
         if (verify_words[i].code != code)
             continue;
         error_set(err, STATUS_REFUSED, "%s: %s", doing, verify_words[i].words);
@@ -232,7 +233,7 @@ static enum status queue_error(struct error *err, const char *doing)
     int reason = ERR_GET_LIB(code) == ERR_LIB_SSL ? ERR_GET_REASON(code) : 0;
 
     ERR_clear_error();
-    for (size_t i = 0; reason != 0 && i < sizeof reason_words / sizeof reason_words[0]; i++) {
+    for (size_t i = 0; reason != 0 && i < countof(reason_words); i++) {
         if (reason_words[i].reason != reason)
             continue;
         error_set(err, reason_words[i].status, "%s: %s", doing, reason_words[i].words);
@@ -243,7 +244,7 @@ static enum status queue_error(struct error *err, const char *doing)
                      text == NULL ? "unknown error" : text);
 }
 
-enum status tls_error(SSL *ssl, int result, struct error *err, const char *doing)
+stored_status tls_error(SSL *ssl, int result, struct error *err, const char *doing)
 {
     int errnum = errno;
     int kind = ssl == NULL ? SSL_ERROR_SSL : SSL_get_error(ssl, result);

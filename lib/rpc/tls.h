@@ -25,30 +25,29 @@ struct tls_files {
 };
 
 /* The side of `role`; SSL_CTX_free() it. Refuses a key file that others can read. */
-MUST_CHECK enum status tls_context(enum tls_role role, const struct tls_files *files,
-                                   SSL_CTX **ret_context, struct error *err);
+enum status tls_context(enum tls_role role, const struct tls_files *files, SSL_CTX **ret_context,
+                        struct error *err);
 /* After the handshake: is the peer of this role, and is its CN `name` (NULL: any)? */
-MUST_CHECK enum status tls_check_peer(SSL *ssl, enum tls_role role, const char *name,
-                                      struct error *err);
+enum status tls_check_peer(SSL *ssl, enum tls_role role, const char *name, struct error *err);
 /* What went wrong in the last call on this thread, in a person's words ("certificate expired"). */
-enum status tls_error(SSL *ssl, int result, struct error *err, const char *doing);
+stored_status tls_error(SSL *ssl, int result, struct error *err, const char *doing);
 
 /* Default validity, and how long before its end a certificate is warned about and renewed. */
 enum { PKI_CA_DAYS = 3650, PKI_CERTIFICATE_DAYS = 825, PKI_RENEW_DAYS = 30 };
 
 /* Create the folder (0700) with a new CA; STATUS_EXISTS when there is one. */
-MUST_CHECK enum status pki_init(const char *folder, int64_t valid_days, struct error *err);
+enum status pki_init(const char *folder, int64_t valid_days, struct error *err);
 /* Issue NAME.crt and NAME.key, replacing older ones. */
-MUST_CHECK enum status pki_issue(const char *folder, const char *name, enum tls_role role,
-                                 int64_t valid_days, struct error *err);
+enum status pki_issue(const char *folder, const char *name, enum tls_role role, int64_t valid_days,
+                      struct error *err);
 /* A server certificate for PostgreSQL with the CA's signature: CN name, SAN IP address. */
-MUST_CHECK enum status pki_issue_server(const char *folder, const char *name, const char *address,
-                                        int64_t valid_days, struct error *err);
+enum status pki_issue_server(const char *folder, const char *name, const char *address,
+                             int64_t valid_days, struct error *err);
 /* Whole days left after this second; negative once the certificate has expired. */
-MUST_CHECK enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err);
+enum status pki_days_left(const char *path, int64_t *ret_days, struct error *err);
 /* Is the certificate signed by that CA, and is the key its own? False if a file cannot be read. */
 bool pki_matches(const struct tls_files *files);
 /* "subject, role, serial, not before, not after, fingerprint" lines for `ordeal pki show`. */
-MUST_CHECK enum status pki_show(const char *path, struct buffer *text, struct error *err);
+enum status pki_show(const char *path, struct buffer *text, struct error *err);
 
 #endif

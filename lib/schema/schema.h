@@ -122,9 +122,8 @@ bool schema_read(const struct schema *schema, const json_t *json, void *out,
  * The same with one error, "WHAT: \"KEY\" is missing", for the first problem. Unknown keys are one
  * only if `strict`. `out` refers to the arena, which keeps a reference to `json`.
  */
-MUST_CHECK enum status schema_load(struct arena *arena, const struct schema *schema,
-                                   const json_t *json, const char *what, bool strict, void *out,
-                                   struct error *err);
+enum status schema_load(struct arena *arena, const struct schema *schema, const json_t *json,
+                        const char *what, bool strict, void *out, struct error *err);
 /*
  * The reverse of schema_read(); the caller owns the result. An absent member is left out if it is
  * OPTIONAL, and null if it is NULLABLE. A list is absent if its `items` is NULL.

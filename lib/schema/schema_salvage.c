@@ -25,10 +25,8 @@ static struct finding worse(struct finding one, struct finding other)
     return other.damage > one.damage ? other : one;
 }
 
-static void note_problem(void *argument, enum schema_problem problem, const char *key,
-                         const char *text)
+static void note_problem(void *argument, enum schema_problem, const char *key, const char *text)
 {
-    (void) problem;
     *(struct finding *) argument = (struct finding){SCHEMA_UNUSABLE, key, text};
 }
 

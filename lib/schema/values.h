@@ -7,7 +7,6 @@
 #define ORDEAL_LIB_SCHEMA_VALUES_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct opt_int {
@@ -30,10 +29,7 @@ struct opt_flag {
 };
 
 /* Initializes one of these four. */
-#define KNOWN(value)                                                                               \
-    {                                                                                              \
-        (value), true                                                                              \
-    }
+#define KNOWN(value) {(value), true}
 
 struct values {
     const json_t *json; /* borrowed; NULL: empty */

@@ -24,25 +24,25 @@ static inline enum limit_outcome interval_at_most(struct interval value, double 
 
 static inline enum limit_outcome interval_at_least(struct interval value, double limit)
 {
-    return interval_at_most((struct interval){-value.high, -value.low}, -limit);
+    return interval_at_most((struct interval) {-value.high, -value.low}, -limit);
 }
 
 static inline struct interval interval_around(double value, double error)
 {
-    return (struct interval){value - error, value + error};
+    return (struct interval) {value - error, value + error};
 }
 
 /* Of a duration, which is never negative. */
 static inline struct interval interval_of_time(int64_t low, int64_t high)
 {
-    return (struct interval){low > 0 ? (double) low : 0, high > 0 ? (double) high : 0};
+    return (struct interval) {low > 0 ? (double) low : 0, high > 0 ? (double) high : 0};
 }
 
 /* Where the larger of two values lies. */
 static inline struct interval interval_max(struct interval one, struct interval other)
 {
-    return (struct interval){one.low > other.low ? one.low : other.low,
-                             one.high > other.high ? one.high : other.high};
+    return (struct interval) {one.low > other.low ? one.low : other.low,
+                              one.high > other.high ? one.high : other.high};
 }
 
 /* The smallest error with which `value` covers the interval. */

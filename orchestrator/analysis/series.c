@@ -7,7 +7,7 @@
 #include "orchestrator/analysis/series.h"
 
 #include <assert.h>
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -63,7 +63,7 @@ void series_sort_items(void *items, size_t count, size_t size)
             merge((char *) items + first * size, start - first, end - first, size, scratch);
             start = first;
         }
-        assert(depth < sizeof starts / sizeof starts[0]);
+        assert(depth < countof(starts));
         starts[depth++] = start;
     }
 }

@@ -27,9 +27,8 @@ static const char *drive_text(struct arena *arena, const struct host_drive *driv
                                                        : "volatile cache that is not flushed");
 }
 
-static const char *firmware_text(struct arena *arena, const struct host_drive *drive)
+static const char *firmware_text(struct arena *, const struct host_drive *drive)
 {
-    (void) arena;
     return drive->firmware;
 }
 

@@ -2,6 +2,7 @@
 /* How two descriptions of a cluster differ. */
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -84,7 +85,7 @@ static bool is_recorded(struct values flat, const char *path)
     static const char *const optional[] = {"endpoint.address", "endpoint.port",
                                            "nodes.*.host.wal.mount", "nodes.*.host.wal.drives"};
 
-    for (size_t i = 0; i < sizeof optional / sizeof optional[0]; i++)
+    for (size_t i = 0; i < countof(optional); i++)
         if (fnmatch(optional[i], path, 0) == 0)
             return true;
     EACH_KEY (key, flat)
@@ -225,7 +226,7 @@ static void compare_members(struct member_comparison self, struct values before,
         described = described || values_has(values_in(then, name), "member");
         lacks_services |= values_has(values_in(nodes, name), "services") &&
                           values_has(then, name) && !values_has(values_in(then, name), "services");
-        for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+        for (size_t i = 0; i < countof(keys); i++) {
             const char *path = arena_printf(self.arena, "nodes.%s.%s", name, keys[i]);
 
             compare_facts(&self, path, keys[i], values_in(then, name), values_in(nodes, name));

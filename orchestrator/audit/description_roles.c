@@ -2,6 +2,7 @@
 /* Compares a certificate with another cluster: each member with the certified one that is nearest.
  */
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -84,7 +85,7 @@ static struct values general_cluster(struct arena *arena, struct values cluster,
     EACH_KEY (path, flat) {
         bool counts = true;
 
-        for (size_t i = 0; i < sizeof own / sizeof own[0]; i++)
+        for (size_t i = 0; i < countof(own); i++)
             counts = counts && fnmatch(own[i], path, 0) != 0;
         if (counts)
             json_object_set_new(general, path, values_member_json(flat, path));

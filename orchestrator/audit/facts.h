@@ -83,10 +83,9 @@ struct fact fact_of_status(struct arena *arena, enum status status, const struct
 struct fact fact_not_asked(const char *why);
 
 /* These ask through facts->ha->cluster. They fail only when the run is aborted. */
-MUST_CHECK enum status facts_ask_manager(struct facts *facts, struct arena *settings_owner,
-                                         struct error *err);
+enum status facts_ask_manager(struct facts *facts, struct arena *settings_owner, struct error *err);
 /* Waits a few of the HA manager's cycles for it to agree with a healthy cluster. */
-MUST_CHECK enum status facts_ask_members(struct facts *facts, struct error *err);
+enum status facts_ask_members(struct facts *facts, struct error *err);
 /* One method without parameters, on every node whose fact is not asked yet and has no `problem`. */
 void facts_ask_nodes(struct facts *facts, enum fact_source source, const char *method);
 /* The same with parameters, which it takes. */

@@ -15,7 +15,7 @@ bool member_archives(const struct facts *facts, const struct topology_node *node
 /* Could the step lead to a failover that the gate is for? After facts_ask_servers(). */
 bool failover_gate_applies(const struct facts *facts, const struct step *step);
 /* STATUS_REFUSED unless such a step may begin. After facts_ask_origin(). */
-MUST_CHECK enum status failover_gate_check(const struct facts *facts, const struct step *step,
-                                           struct error *err);
+enum status failover_gate_check(const struct facts *facts, const struct step *step,
+                                struct error *err);
 
 #endif

@@ -8,7 +8,7 @@
 #include "orchestrator/audit/audit.h"
 
 /* etcd warns of the same offset. */
-#define OFFSET_MAX_NS NS_PER_SECOND
+static constexpr int64_t OFFSET_MAX_NS = NS_PER_SECOND;
 
 /* ---- clocks ---- */
 

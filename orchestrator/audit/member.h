@@ -28,7 +28,7 @@ const char *member_hidden(const struct facts *facts, const char *value);
 /* ---- member_logs.c ---- */
 
 /* Sets facts.logged_cause. It takes 6 s if a member does not stream, and fails only on an abort. */
-MUST_CHECK enum status members_ask_logs(struct facts *facts, struct error *err);
+enum status members_ask_logs(struct facts *facts, struct error *err);
 
 /* ---- member_difference.c: what a difference means ---- */
 

@@ -18,11 +18,10 @@ static bool needs_cause(const struct facts *facts, const struct ha_member *membe
 static void mark(const struct facts *facts, const char *node, const char *source)
 {
     struct cluster *cluster = facts->ha->cluster;
-    enum status ignored = cluster_call(
-        cluster, node, REQUEST_OF(logs_mark, .run = cluster_run(cluster), .source = source),
-        CALL_MS, NULL, NULL);
-
-    (void) ignored; /* then nothing can be collected */
+    /* Then nothing can be collected. */
+    (void) cluster_call(cluster, node,
+                        REQUEST_OF(logs_mark, .run = cluster_run(cluster), .source = source),
+                        CALL_MS, NULL, NULL);
 }
 
 static void read_log(const struct facts *facts, const char *node, const char *source,

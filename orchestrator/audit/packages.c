@@ -2,6 +2,7 @@
 #include "orchestrator/audit/packages.h"
 
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/quote.h"
@@ -37,7 +38,7 @@ static const char *charmap_of(struct arena *arena, const struct preflight_locale
     const char *set =
         dot != NULL ? arena_strndup(arena, dot + 1, strcspn(dot + 1, "@")) : locale->encoding;
 
-    for (size_t i = 0; i < sizeof spellings / sizeof spellings[0]; i++)
+    for (size_t i = 0; i < countof(spellings); i++)
         if (fnmatch(spellings[i].pattern, set, FNM_CASEFOLD) == 0)
             return spellings[i].charmap;
     return NULL;

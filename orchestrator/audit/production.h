@@ -13,7 +13,7 @@ extern const struct audit_rule production_rules[];
 const struct topology_node *production_marked_on(const struct facts *facts);
 /* For a caller without --production. Also refuses if PostgreSQL runs, but no member has answered.
  */
-MUST_CHECK enum status production_refuse(const struct facts *facts, struct error *err);
+enum status production_refuse(const struct facts *facts, struct error *err);
 /* Its policy says that it is production, and no target: it is there for `doctor` and `verify`. */
 bool production_allows_no_run(const struct facts *facts, const struct topology_node *node);
 

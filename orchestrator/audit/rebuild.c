@@ -8,7 +8,7 @@
 #include "orchestrator/scenario/data_risk.h"
 #include "orchestrator/scenario/plan.h"
 
-#define MIB INT64_C(1048576)
+static constexpr int64_t MIB = 1048576;
 
 int64_t rebuild_largest_mib(const struct facts *facts)
 {

@@ -13,8 +13,8 @@ void risk_gate_text(const struct facts *facts, const struct scenario *scenario,
  * STATUS_REFUSED unless that fault may be injected now. `facts` needs only its state. No proof can
  * be made, so only `risk_all_data` or a lab allows the loss of all data. Warnings go to `text`.
  */
-MUST_CHECK enum status risk_gate_single(struct facts *facts, struct step step,
-                                        const struct target_nodes *targets, bool risk_all_data,
-                                        struct buffer *text, struct error *err);
+enum status risk_gate_single(struct facts *facts, struct step step,
+                             const struct target_nodes *targets, bool risk_all_data,
+                             struct buffer *text, struct error *err);
 
 #endif

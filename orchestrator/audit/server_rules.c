@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Rules about each PostgreSQL server, from its answer to postgres.preflight. */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +13,7 @@
 
 enum { FREE_PERCENT_MIN = 10, FREE_PERCENT_LOW = 20 }; /* of a volume under test */
 
-#define MIB INT64_C(1048576)
+static constexpr int64_t MIB = 1048576;
 
 static bool is_primary(const struct audit *audit)
 {
@@ -232,7 +233,7 @@ static void no_statistics(const struct audit *audit)
     const char *const values[] = {audit->server->settings.track_activities,
                                   audit->server->settings.track_counts};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (strcmp(values[i], "off") == 0)
             audit_found(audit, "%s is off, so faults that are observed through it show no effect",
                         names[i]);

@@ -18,7 +18,7 @@
 
 enum { OUTAGE_S = 3600, MEASURED_MIN_S = 10 };
 
-#define MIB 0x1p20
+static constexpr double MIB = 0x1p20;
 
 struct member {
     const struct facts *facts;

@@ -22,7 +22,7 @@ struct wal_time_rows {
     size_t count;
     const struct wal_time_row {
         const char *label, *text;
-    } * items;
+    } *items;
 };
 
 /* For people. `times` may be NULL. */

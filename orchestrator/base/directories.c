@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -181,7 +182,7 @@ enum status files_run_folder(struct arena *arena, const char *wanted, const char
     const char *folder = NULL;
     enum status status = files_outer_folder(arena, wanted, name, &folder, err);
 
-    for (size_t i = 0; status == STATUS_OK && i < sizeof inner / sizeof inner[0]; i++) {
+    for (size_t i = 0; status == STATUS_OK && i < countof(inner); i++) {
         const char *path = arena_printf(arena, "%s/%s", folder, inner[i]);
         if (mkdir(path, 0700) != 0)
             status = error_system(err, "could not create %s", path);

@@ -3,8 +3,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_BASE_DIRECTORIES_H
 #define ORDEAL_ORCHESTRATOR_BASE_DIRECTORIES_H
 
-#include <stdbool.h>
-
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 
@@ -27,13 +25,13 @@ bool is_readable_file(const char *path);
  * Make a run directory with its folders: `wanted` (refused when it is not empty), or
  * runs/TIME-NAME. A part of a profile or of repeats lies in the `wanted` of the whole.
  */
-MUST_CHECK enum status files_run_folder(struct arena *arena, const char *wanted, const char *name,
-                                        const char **ret_folder, struct error *err);
+enum status files_run_folder(struct arena *arena, const char *wanted, const char *name,
+                             const char **ret_folder, struct error *err);
 /* The same without the folders of a run: what repeats and profiles put theirs into. */
-MUST_CHECK enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
-                                          const char **ret_folder, struct error *err);
+enum status files_outer_folder(struct arena *arena, const char *wanted, const char *name,
+                               const char **ret_folder, struct error *err);
 /* Refuses what those two would refuse as not empty, and creates nothing. `wanted` may be NULL. */
-MUST_CHECK enum status files_check_unused(const char *wanted, struct error *err);
+enum status files_check_unused(const char *wanted, struct error *err);
 /* Closes a directory of results that was there already to other users. */
 void files_make_private(const char *folder);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/base/hint.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -14,7 +15,7 @@ const char *hint_with_topology(struct arena *arena, const char *text, const char
 
     if (text == NULL || file == NULL || file[0] == '\0')
         return text;
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+    for (size_t i = 0; i < countof(commands); i++) {
         const char *bare = arena_printf(arena, "`ordeal %s`", commands[i]);
         const char *found = strstr(text, bare);
 

@@ -2,6 +2,7 @@
 #include "orchestrator/base/run_lock.h"
 
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
@@ -32,7 +33,7 @@ const char *run_lock_directory(struct arena *arena)
         home != NULL && home[0] == '/' ? arena_printf(arena, "%s/.local/state/ordeal", home) : NULL,
         arena_printf(arena, "/tmp/ordeal-state-%u", (unsigned) geteuid())};
 
-    for (size_t i = 0; i < sizeof directories / sizeof directories[0]; i++)
+    for (size_t i = 0; i < countof(directories); i++)
         if (directories[i] != NULL && make_private(directories[i]))
             return directories[i];
     return NULL;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/base/terminal.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -105,7 +106,7 @@ void terminal_filter_output(void)
 FILE *terminal_unfiltered(FILE *stream)
 {
     fflush(stream);
-    for (size_t i = 0; i < sizeof filters / sizeof filters[0]; i++)
+    for (size_t i = 0; i < countof(filters); i++)
         if (filters[i].stream == stream)
             return filters[i].original;
     return stream;

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_BASE_TERMINAL_H
 #define ORDEAL_ORCHESTRATOR_BASE_TERMINAL_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 /* It is a terminal, and TERM is set to something other than "dumb". */

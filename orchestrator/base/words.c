@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/base/words.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "lib/base/utf8.h"

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/file.h"
@@ -129,7 +130,7 @@ enum status certificate_withdraw(const char *directory, struct error *err)
                                         CERTIFICATE_MARKDOWN,  CERTIFICATE_SIGNER};
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (unlink(arena_printf(arena, "%s/%s", directory, names[i])) != 0 && errno != ENOENT)
             return error_system(err, "could not remove %s/%s", directory, names[i]);
     return STATUS_OK;

@@ -27,9 +27,8 @@ struct certification_options {
  * The arena owns the certificate. An error means that none was issued, and that the same call
  * resumes. `ret_exit_code` is set then, too. Leaves SIGINT, SIGTERM and SIGHUP blocked.
  */
-MUST_CHECK enum status certification_run(struct arena *arena,
-                                         const struct certification_options *options,
-                                         struct certificate *ret_certificate, int *ret_exit_code,
-                                         struct error *err);
+enum status certification_run(struct arena *arena, const struct certification_options *options,
+                              struct certificate *ret_certificate, int *ret_exit_code,
+                              struct error *err);
 
 #endif

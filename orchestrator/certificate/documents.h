@@ -25,10 +25,10 @@
 #undef DOCUMENT
 
 /* The error names the first member that is missing or mistyped. The arena keeps `json`. */
-MUST_CHECK enum status certificate_load(struct arena *arena, json_t *json,
-                                        struct certificate *ret_certificate, struct error *err);
-MUST_CHECK enum status saved_state_load(struct arena *arena, const json_t *json,
-                                        struct saved_state *ret_state, struct error *err);
+enum status certificate_load(struct arena *arena, json_t *json, struct certificate *ret_certificate,
+                             struct error *err);
+enum status saved_state_load(struct arena *arena, const json_t *json, struct saved_state *ret_state,
+                             struct error *err);
 /* The scenario with the longest RTO that it has not imposed itself, or NULL. */
 const struct certified_scenario *certificate_longest(const struct certificate *certificate);
 /* The one with the longest time until redundancy was back, or NULL. */

@@ -27,7 +27,7 @@ struct entry_member {
 struct entry {
     const char *name, *title;
     bool optional;
-    unsigned aims, tested; /* conditions, as in parts.h */
+    uint64_t aims, tested; /* conditions, as in parts.h */
     unsigned promise_aims; /* of promises_aimed_at() */
     struct promise_figure promises[PROMISE_KINDS];
     const char *limit_reason;

@@ -7,20 +7,19 @@
 
 /* In hexadecimal. */
 const char *sha256_of_bytes(struct arena *arena, const void *bytes, size_t length);
-MUST_CHECK enum status sha256_of_file(struct arena *arena, const char *path,
-                                      const char **ret_sha256, struct error *err);
+enum status sha256_of_file(struct arena *arena, const char *path, const char **ret_sha256,
+                           struct error *err);
 
 /* The arena owns it. Links and special files are not opened, and have null in place of a hash. */
-MUST_CHECK enum status manifest_read(struct arena *arena, const char *directory,
-                                     json_t **ret_manifest, struct error *err);
+enum status manifest_read(struct arena *arena, const char *directory, json_t **ret_manifest,
+                          struct error *err);
 /* The same for files that are to be signed: STATUS_REFUSED if one is no regular file. */
-MUST_CHECK enum status manifest_create(struct arena *arena, const char *directory,
-                                       json_t **ret_manifest, struct error *err);
+enum status manifest_create(struct arena *arena, const char *directory, json_t **ret_manifest,
+                            struct error *err);
 /* One hash for a directory: that of the output of sha256sum for its files, sorted by path. */
-MUST_CHECK enum status manifest_sha256(struct arena *arena, const char *directory,
-                                       const char **ret_sha256, struct error *err);
+enum status manifest_sha256(struct arena *arena, const char *directory, const char **ret_sha256,
+                            struct error *err);
 /* STATUS_REFUSED names the files that differ. */
-MUST_CHECK enum status manifest_compare(struct values signed_files, struct values found,
-                                        struct error *err);
+enum status manifest_compare(struct values signed_files, struct values found, struct error *err);
 
 #endif

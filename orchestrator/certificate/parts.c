@@ -53,7 +53,7 @@ const struct certificate_part *certificate_parts(void)
 
 /* ---- coverage ---- */
 
-static unsigned conditions_of(const struct fault *fault, const json_t *params,
+static uint64_t conditions_of(const struct fault *fault, const json_t *params,
                               const json_t *numbers)
 {
     bool node = fault_failure_kind(fault, params) == FAILURE_NODE;
@@ -61,12 +61,12 @@ static unsigned conditions_of(const struct fault *fault, const json_t *params,
     return (node ? TESTS_NODE_LOSS : 0) | fault_causes(fault, params, numbers);
 }
 
-static unsigned worst_moment_of(unsigned conditions)
+static uint64_t worst_moment_of(uint64_t conditions)
 {
     return (conditions & CAUSES_OOM_KILL) != 0 ? TESTS_WORST_RESTART : TESTS_WORST_LOSS;
 }
 
-static unsigned stall_of(unsigned conditions, const struct end_condition *end, int64_t hold_ms)
+static uint64_t stall_of(uint64_t conditions, const struct end_condition *end, int64_t hold_ms)
 {
     if ((conditions & CAUSES_BLOCKED_WRITES) == 0)
         return 0;
@@ -76,17 +76,17 @@ static unsigned stall_of(unsigned conditions, const struct end_condition *end, i
 }
 
 /* The failure of a separate WAL volume says nothing about that of the data. */
-static unsigned by_volume(unsigned conditions, struct values params)
+static uint64_t by_volume(uint64_t conditions, struct values params)
 {
     const char *volume = values_text(params, "volume");
 
     if ((conditions & CAUSES_DRIVE_FAILURE) == 0 || volume == NULL || strcmp(volume, "wal") != 0)
         return conditions;
-    return (conditions & ~(unsigned) CAUSES_DRIVE_FAILURE) | TESTS_WAL_DRIVE;
+    return (conditions & ~(uint64_t) CAUSES_DRIVE_FAILURE) | TESTS_WAL_DRIVE;
 }
 
 /* Such a step tests only its own part, whatever its fault would test in another step. */
-static unsigned own_part_of(const struct fault *fault, const char *role, bool flaps)
+static uint64_t own_part_of(const struct fault *fault, const char *role, bool flaps)
 {
     if (flaps)
         return TESTS_FLAPPING;
@@ -97,10 +97,10 @@ static unsigned own_part_of(const struct fault *fault, const char *role, bool fl
     return choice_is(role, "proxy") && !fault->holds ? TESTS_PROXY : 0;
 }
 
-static unsigned aimed_at_by_fault(const struct step *step)
+static uint64_t aimed_at_by_fault(const struct step *step)
 {
-    unsigned own = own_part_of(step->fault, step->target.role, step->flap.active_ms > 0);
-    unsigned conditions = conditions_of(step->fault, step->params, NULL);
+    uint64_t own = own_part_of(step->fault, step->target.role, step->flap.active_ms > 0);
+    uint64_t conditions = conditions_of(step->fault, step->params, NULL);
 
     if (own != 0)
         return own;
@@ -109,20 +109,19 @@ static unsigned aimed_at_by_fault(const struct step *step)
         conditions |= TESTS_FLUSHES;
     return target_has_role(&step->target, "primary")
                ? by_volume(conditions, (struct values){step->params})
-               : conditions & ~(unsigned) TESTS_DRIVE;
+               : conditions & ~TESTS_DRIVE;
 }
 
 /* With all nodes off, no standby can take over. */
-static unsigned without_overlap(unsigned conditions)
+static uint64_t without_overlap(uint64_t conditions)
 {
-    return (conditions & TESTS_FLUSHES) != 0 ? conditions & ~(unsigned) TESTS_NODE_LOSS
-                                             : conditions;
+    return (conditions & TESTS_FLUSHES) != 0 ? conditions & ~TESTS_NODE_LOSS : conditions;
 }
 
-unsigned parts_aimed_at(const struct scenario *scenario)
+uint64_t parts_aimed_at(const struct scenario *scenario)
 {
     const struct values checks = {scenario->checks};
-    unsigned conditions = (values_has(checks, "archive") ? TESTS_ARCHIVE : 0) |
+    uint64_t conditions = (values_has(checks, "archive") ? TESTS_ARCHIVE : 0) |
                           (scenario_measures_archiver(scenario) ? TESTS_ARCHIVE : 0) |
                           (values_has(checks, "restore") ? TESTS_RESTORE : 0) |
                           (scenario_only_restores(scenario) ? TESTS_CLUSTER_BACKUP : 0);
@@ -135,7 +134,7 @@ unsigned parts_aimed_at(const struct scenario *scenario)
     return without_overlap(conditions);
 }
 
-void parts_waive(struct step *step, unsigned conditions)
+void parts_waive(struct step *step, uint64_t conditions)
 {
     if (step->without_swap != NULL &&
         (conditions_of(step->fault, step->without_swap, NULL) & conditions) != 0)
@@ -178,8 +177,8 @@ static bool passed_by_undo(const struct result *result, const struct injected *f
 }
 
 /* With a generous limit a run can pass by its undo, although a hung drive never resumes. */
-static unsigned tested_stall(const struct result *result, const struct injected *fault,
-                             unsigned conditions)
+static uint64_t tested_stall(const struct result *result, const struct injected *fault,
+                             uint64_t conditions)
 {
     const struct run_step *step = step_named(result->analysis->record, fault->step);
     const struct end_condition *end = end_condition_of(step);
@@ -191,7 +190,7 @@ static unsigned tested_stall(const struct result *result, const struct injected 
                                        : fault->hold_ms);
 }
 
-static unsigned tested_by_fault(const struct result *result, const struct injected *injected)
+static uint64_t tested_by_fault(const struct result *result, const struct injected *injected)
 {
     const struct fault *fault = fault_find(injected->fault);
     OWNED_JSON json_t *numbers = values_json(injected->effect->numbers);
@@ -199,22 +198,22 @@ static unsigned tested_by_fault(const struct result *result, const struct inject
     if (fault == NULL || !injected->effective)
         return 0;
     const struct run_step *step = step_named(result->analysis->record, injected->step);
-    unsigned own = step == NULL
+    uint64_t own = step == NULL
                        ? 0
                        : own_part_of(fault, values_text(step->target, "role"), step->flap != NULL);
     if (own != 0)
         return has_decided(result, "failover-time") ? own : 0;
-    unsigned conditions = conditions_of(fault, injected->params.json, numbers);
+    uint64_t conditions = conditions_of(fault, injected->params.json, numbers);
     if ((conditions & CAUSES_OOM_WITHOUT_SWAP) != 0) /* pressure can go no further there */
         conditions |= CAUSES_SWAPPING;
     if (!result->figures.availability.interrupted) /* commits do not need that volume */
-        conditions &= ~(unsigned) (CAUSES_DRIVE_FAILURE | CAUSES_BLOCKED_WRITES);
+        conditions &= ~(uint64_t) (CAUSES_DRIVE_FAILURE | CAUSES_BLOCKED_WRITES);
     if (passed_by_undo(result, injected)) /* a drive that has failed does not come back */
-        conditions &= ~(unsigned) CAUSES_DRIVE_FAILURE;
+        conditions &= ~(uint64_t) CAUSES_DRIVE_FAILURE;
     return parts_hit_primary(result, injected) && has_decided(result, "failover-time")
                ? by_volume(conditions, injected->params) |
                      tested_stall(result, injected, conditions)
-               : conditions & ~(unsigned) (TESTS_NODE_LOSS | TESTS_DRIVE);
+               : conditions & ~(TESTS_NODE_LOSS | TESTS_DRIVE);
 }
 
 static bool met_backlog(const struct result *result)
@@ -246,9 +245,9 @@ static bool restore_failed(const struct result *result)
     return restore != NULL && restore->error != NULL;
 }
 
-unsigned parts_tested_by(const struct result *result)
+uint64_t parts_tested_by(const struct result *result)
 {
-    unsigned conditions = (has_decided(result, "archive") ? TESTS_ARCHIVE : 0) |
+    uint64_t conditions = (has_decided(result, "archive") ? TESTS_ARCHIVE : 0) |
                           (has_decided(result, "restore") ? TESTS_RESTORE : 0) |
                           (restored_cluster_backup(result) != NULL ? TESTS_CLUSTER_BACKUP : 0);
     bool struck = false;
@@ -262,7 +261,7 @@ unsigned parts_tested_by(const struct result *result)
     return without_overlap(conditions | (flushes_step(result) != NULL ? TESTS_FLUSHES : 0));
 }
 
-const char *parts_note(struct arena *arena, const struct result *result, unsigned tested)
+const char *parts_note(struct arena *arena, const struct result *result, uint64_t tested)
 {
     bool reset = false;
 
@@ -284,7 +283,7 @@ const char *parts_note(struct arena *arena, const struct result *result, unsigne
                         reset ? "; the watchdog reset the node, which ended the fault" : "");
 }
 
-bool parts_imposed_outage(const struct result *result, unsigned tested)
+bool parts_imposed_outage(const struct result *result, uint64_t tested)
 {
     if ((tested & TESTS_FLAPPING) != 0)
         return result->verdict == RUN_PASS;

@@ -7,22 +7,23 @@
 #include "orchestrator/scenario/scenario.h"
 
 /* A set of conditions has these bits and those of enum fault_condition. */
-enum {
-    TESTS_NODE_LOSS = 1 << 16,
-    TESTS_ARCHIVE = 1 << 17,
-    TESTS_RESTORE = 1 << 18,
-    TESTS_WORST_RESTART = 1 << 19, /* after an OOM kill; a failover need not replay that WAL */
-    TESTS_WORST_LOSS = 1 << 20,
+enum : uint64_t {
+    TESTS_NODE_LOSS = UINT64_C(1) << 16,
+    TESTS_ARCHIVE = UINT64_C(1) << 17,
+    TESTS_RESTORE = UINT64_C(1) << 18,
+    TESTS_WORST_RESTART = UINT64_C(1)
+                          << 19, /* after an OOM kill; a failover need not replay that WAL */
+    TESTS_WORST_LOSS = UINT64_C(1) << 20,
     TESTS_WORST_MOMENT = TESTS_WORST_RESTART | TESTS_WORST_LOSS,
-    TESTS_DRIVE_STALL = 1 << 21,
-    TESTS_HUNG_DRIVE = 1 << 22,
-    TESTS_FLUSHES = 1 << 23,
-    TESTS_WAL_DRIVE = 1 << 24,
-    TESTS_CLUSTER_BACKUP = 1 << 25,
-    TESTS_ZONE = 1 << 26,
-    TESTS_LOST_DRIVE = 1 << 27,
-    TESTS_FLAPPING = 1 << 28,
-    TESTS_PROXY = 1 << 29,
+    TESTS_DRIVE_STALL = UINT64_C(1) << 21,
+    TESTS_HUNG_DRIVE = UINT64_C(1) << 22,
+    TESTS_FLUSHES = UINT64_C(1) << 23,
+    TESTS_WAL_DRIVE = UINT64_C(1) << 24,
+    TESTS_CLUSTER_BACKUP = UINT64_C(1) << 25,
+    TESTS_ZONE = UINT64_C(1) << 26,
+    TESTS_LOST_DRIVE = UINT64_C(1) << 27,
+    TESTS_FLAPPING = UINT64_C(1) << 28,
+    TESTS_PROXY = UINT64_C(1) << 29,
     TESTS_DRIVE = CAUSES_DRIVE_FAILURE | TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE,
     /* Required only by a profile that aims at them: */
     TESTS_ON_REQUEST = TESTS_WORST_MOMENT | TESTS_DRIVE | TESTS_FLUSHES,
@@ -33,22 +34,22 @@ enum {
 
 struct certificate_part {
     const char *name, *title; /* a NULL name ends the table */
-    unsigned conditions;      /* all of them must have been tested, in one run or several */
+    uint64_t conditions;      /* all of them must have been tested, in one run or several */
     const char *needs;        /* completes "no scenario ..." */
 };
 
 const struct certificate_part *certificate_parts(void);
 /* What it would test if all its faults took effect and all its checks decided. */
-unsigned parts_aimed_at(const struct scenario *scenario);
+uint64_t parts_aimed_at(const struct scenario *scenario);
 /* Keeps the step from causing one of these conditions on a host without swap. */
-void parts_waive(struct step *step, unsigned conditions);
+void parts_waive(struct step *step, uint64_t conditions);
 /* Was the fault's node the primary when it began? */
 bool parts_hit_primary(const struct result *result, const struct injected *fault);
 /* What it did test, whatever the verdict. */
-unsigned parts_tested_by(const struct result *result);
+uint64_t parts_tested_by(const struct result *result);
 /* What qualifies the parts that it has `tested`, or NULL. */
-const char *parts_note(struct arena *arena, const struct result *result, unsigned tested);
+const char *parts_note(struct arena *arena, const struct result *result, uint64_t tested);
 /* Did writes have to wait for the end of a fault that it has `tested` and passed? */
-bool parts_imposed_outage(const struct result *result, unsigned tested);
+bool parts_imposed_outage(const struct result *result, uint64_t tested);
 
 #endif

@@ -209,7 +209,7 @@ struct promise_rows promise_rows(struct arena *arena, const struct entries *entr
             judge_runs(arena, entries, kind, &row);
         if (row.cause == GAP_MISSING && waiver_named(&entries->waivers, row.name) != NULL)
             row.cause = GAP_WAIVED;
-        rows.items = schema_append(arena, rows.items, rows.count++, sizeof row, &row);
+        *LIST_ADD(arena, rows) = row;
     }
     return rows;
 }

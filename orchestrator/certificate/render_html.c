@@ -3,7 +3,6 @@
 #include <fnmatch.h>
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/description.h"
@@ -14,7 +13,9 @@
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/page.h"
 
-EMBED_TEXT(certificate_css, "orchestrator/certificate/certificate.css");
+static const char certificate_css[] = {
+#embed "certificate.css"
+    , 0};
 
 struct sheet {
     struct arena *arena;

@@ -23,17 +23,17 @@ struct signer {
 };
 
 /* `files` are the orchestrator's. Fails unless its signatures verify. The arena owns the signer. */
-MUST_CHECK enum status signer_create(struct arena *arena, const struct tls_files *files,
-                                     time_t expires, struct signer *ret_signer, struct error *err);
-MUST_CHECK enum status signer_sign(const struct signer *signer, const char *text, size_t length,
-                                   unsigned char ret_signature[SIGNATURE_BYTES], struct error *err);
+enum status signer_create(struct arena *arena, const struct tls_files *files, time_t expires,
+                          struct signer *ret_signer, struct error *err);
+enum status signer_sign(const struct signer *signer, const char *text, size_t length,
+                        unsigned char ret_signature[SIGNATURE_BYTES], struct error *err);
 
 /*
  * Reads a signer's `pem`; its key is then the public one. STATUS_REFUSED unless an orchestrator of
  * that CA has vouched for it. Whether it has expired is left to the caller.
  */
-MUST_CHECK enum status signer_read(struct arena *arena, const char *pem, const char *ca_file,
-                                   struct signer *ret_signer, struct error *err);
+enum status signer_read(struct arena *arena, const char *pem, const char *ca_file,
+                        struct signer *ret_signer, struct error *err);
 bool signer_has_signed(const struct signer *signer, const struct buffer *text,
                        const struct buffer *signature);
 

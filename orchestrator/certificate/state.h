@@ -29,22 +29,21 @@ struct state {
  * holds anything but a certification of this topology and profile, with its runs unchanged. The
  * profile may differ after an upgrade.
  */
-MUST_CHECK enum status state_open(struct arena *arena, const char *directory,
-                                  const struct topology *topology, const struct profile *profile,
-                                  struct state *ret_state, struct error *err);
+enum status state_open(struct arena *arena, const char *directory, const struct topology *topology,
+                       const struct profile *profile, struct state *ret_state, struct error *err);
 /*
  * Records the cluster of a new certification, or compares it with the recorded one. STATUS_REFUSED
  * if it has changed, or if no run could begin on it.
  */
-MUST_CHECK enum status state_take_cluster(struct state *state, const struct diagnosis *diagnosis,
-                                          struct error *err);
+enum status state_take_cluster(struct state *state, const struct diagnosis *diagnosis,
+                               struct error *err);
 /* Makes the run in that directory, which is relative, final. Sets the entry's directory and hash.
  */
-MUST_CHECK enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
-                                      struct error *err);
+enum status state_keep_run(struct state *state, const char *run, struct entry *entry,
+                           struct error *err);
 /* Moves a run that has not failed out of the way of its repetition. */
-MUST_CHECK enum status state_set_aside(struct state *state, const char *run,
-                                       const struct entry *entry, struct error *err);
+enum status state_set_aside(struct state *state, const char *run, const struct entry *entry,
+                            struct error *err);
 const char *state_path(const struct state *state, const char *relative);
 /* The directory of a certification's runs; any other directory is returned as it is. */
 const char *state_runs(struct arena *arena, const char *directory);

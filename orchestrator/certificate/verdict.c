@@ -17,7 +17,7 @@ static bool leaves_doubt(const struct entry *entry)
            !(entry->state == ENTRY_UNSUPPORTED && entry->optional);
 }
 
-static const struct entry *first_failure(const struct entries *entries, unsigned conditions)
+static const struct entry *first_failure(const struct entries *entries, uint64_t conditions)
 {
     EACH (entry, *entries)
         if (entry->state == ENTRY_FAILED && (conditions == 0 || (entry->tested & conditions) != 0))
@@ -29,7 +29,7 @@ static const struct entry *first_failure(const struct entries *entries, unsigned
 
 static bool is_listed(const struct entries *entries, const struct certificate_part *part)
 {
-    unsigned hidden = TESTS_WHERE_POSSIBLE;
+    uint64_t hidden = TESTS_WHERE_POSSIBLE;
 
     EACH (entry, *entries)
         hidden &= ~entry->aims;
@@ -38,7 +38,7 @@ static bool is_listed(const struct entries *entries, const struct certificate_pa
 
 static bool is_tested(const struct entries *entries, const struct certificate_part *part)
 {
-    unsigned tested = 0;
+    uint64_t tested = 0;
 
     EACH (entry, *entries) {
         if ((entry->aims & part->conditions) != 0 && leaves_doubt(entry))
@@ -75,7 +75,7 @@ static json_t *testers_json(const struct entries *entries, const struct certific
 /* Why a part that was not tested is not required, if it is not. */
 static enum gap_cause cause_of(const struct entries *entries, const struct certificate_part *part)
 {
-    unsigned unasked = TESTS_ON_REQUEST, aimed = 0, left_out = 0;
+    uint64_t unasked = TESTS_ON_REQUEST, aimed = 0, left_out = 0;
 
     EACH (entry, *entries) {
         aimed |= entry->aims;
@@ -154,7 +154,7 @@ static void count_gap(struct gaps *gaps, const char *kind, const char *name, enu
                                       .by = gaps->given->by, .reason = waiver->reason));
 }
 
-static void add_gap(struct gaps *gaps, struct certified_gap gap, unsigned conditions)
+static void add_gap(struct gaps *gaps, struct certified_gap gap, uint64_t conditions)
 {
     const struct waiver *waiver = waiver_named(gaps->given, gap.name);
 

@@ -11,8 +11,8 @@
  * The arena owns the certificate. Nothing of it is read before its signature has been checked.
  * Unless `withheld` is NULL, logs may be missing, and become the keys of that object.
  */
-MUST_CHECK enum status verification_run(struct arena *arena, const char *directory,
-                                        const char *ca_file, time_t now, json_t *withheld,
-                                        struct certificate *ret_certificate, struct error *err);
+enum status verification_run(struct arena *arena, const char *directory, const char *ca_file,
+                             time_t now, json_t *withheld, struct certificate *ret_certificate,
+                             struct error *err);
 
 #endif

@@ -6,7 +6,7 @@
 #include "lib/base/utf8.h"
 #include "orchestrator/certificate/promises.h"
 
-static enum status find_name(struct arena *arena, const char *name, unsigned *ret_conditions,
+static enum status find_name(struct arena *arena, const char *name, uint64_t *ret_conditions,
                              struct error *err)
 {
     const char *parts = "", *promises = "";
@@ -37,7 +37,7 @@ enum status waivers_parse(struct arena *arena, const char *text, struct waivers 
 
     reason = reason != NULL ? reason + strspn(reason, " ") : NULL;
     for (char *name; (name = strsep(&names, ",")) != NULL;) {
-        unsigned conditions = 0;
+        uint64_t conditions = 0;
 
         name += strspn(name, " ");
         for (size_t length = strlen(name); length > 0 && name[length - 1] == ' ';)
@@ -58,7 +58,7 @@ const struct waiver *waiver_named(const struct waivers *waivers, const char *nam
     return NULL;
 }
 
-const struct waiver *waiver_covering(const struct waivers *waivers, unsigned conditions)
+const struct waiver *waiver_covering(const struct waivers *waivers, uint64_t conditions)
 {
     EACH (waiver, *waivers)
         if ((waiver->conditions & conditions) != 0)

@@ -8,21 +8,21 @@
 
 struct waiver {
     const char *name, *reason; /* the reason may be NULL */
-    unsigned conditions;       /* of a part, as in parts.h */
+    uint64_t conditions;       /* of a part, as in parts.h */
 };
 
 struct waivers {
     size_t count;
     const struct waiver *items;
-    unsigned conditions; /* of them all */
+    uint64_t conditions; /* of them all */
     const char *by;
 };
 
 /* Adds a value of --without: NAME[,NAME]...[=REASON]. STATUS_USAGE for an unknown name. */
-MUST_CHECK enum status waivers_parse(struct arena *arena, const char *text, struct waivers *waivers,
-                                     struct error *err);
+enum status waivers_parse(struct arena *arena, const char *text, struct waivers *waivers,
+                          struct error *err);
 /* NULL if there is none. */
 const struct waiver *waiver_named(const struct waivers *waivers, const char *name);
-const struct waiver *waiver_covering(const struct waivers *waivers, unsigned conditions);
+const struct waiver *waiver_covering(const struct waivers *waivers, uint64_t conditions);
 
 #endif

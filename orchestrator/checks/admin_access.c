@@ -14,7 +14,7 @@
 #include "orchestrator/checks/check.h"
 
 /* Logins begin on this schedule; one that takes longer skips a turn. */
-#define LOGIN_INTERVAL_NS (500 * NS_PER_MS)
+static constexpr int64_t LOGIN_INTERVAL_NS = 500 * NS_PER_MS;
 
 struct login {
     int64_t begun_ns, done_ns; /* client's clock */
@@ -375,7 +375,7 @@ static void judge_doors(struct access *access)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     struct arena *arena = analysis->arena;
     const struct series none = {.arena = arena};
@@ -391,7 +391,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
         .bad.arena = arena,
         .doubtful.arena = arena};
 
-    (void) err;
     judge_doors(&access);
     put_numbers(&access, result);
     conclude(&access, result);

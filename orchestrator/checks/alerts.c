@@ -156,7 +156,7 @@ static void judge_end(struct judging *j, const struct record *record, struct opt
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const struct record *record = analysis->record;
     struct arena *arena = analysis->arena;
@@ -168,7 +168,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                         .met.arena = arena,
                         .result = result};
 
-    (void) err;
     result->unit = "ms";
     result->evidence = "journal.ndjson";
     EACH (step, record->scenario->method)

@@ -462,8 +462,8 @@ static void conclude(const struct archive *archive, const char *notes, struct ch
                        event->through != NULL ? " (read through the archiver)" : "", wait, notes);
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *)
 {
     const struct record *record = analysis->record;
     struct archive archive = {.arena = analysis->arena,
@@ -472,8 +472,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                               .bad.arena = analysis->arena,
                               .doubtful.arena = analysis->arena};
 
-    (void) params;
-    (void) err;
     result->unit = "objects";
     result->evidence = RECORD_ARCHIVE_FILE;
     if (!read_range(record, &archive) || !read_objects(record, &archive)) {

@@ -83,13 +83,12 @@ static void judge_work(const struct record *record, struct check_result *result)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const struct record *record = analysis->record;
     const struct event_archiver_setup *setup = RECORD_LAST(record, archiver_setup);
     bool required = values_is_true(params, "rate");
 
-    (void) err;
     result->unit = "MiB/s";
     result->evidence = "samples/";
     if (setup == NULL) {

@@ -87,11 +87,10 @@ static void conclude(const struct event_backups *event, struct values params,
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const struct event_backups *event = RECORD_LAST(analysis->record, backups);
 
-    (void) err;
     result->unit = "backups";
     result->bound = json_integer(values_int(params, "keep").value);
     result->evidence = "journal.ndjson";

@@ -138,8 +138,8 @@ static const char *report_figures(struct evaluation *e)
         in_ms(changes->delay_p99_ns) / 1000, changes->delay_ns.high / NS_PER_SECOND);
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *err)
 {
     struct evaluation e = {.record = analysis->record,
                            .arena = analysis->arena,
@@ -147,7 +147,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                            .result = result,
                            .failures.arena = analysis->arena};
 
-    (void) params;
     result->evidence = "ledger/" CONSUMER_FILE;
     if (e.start == NULL)
         return error_set(err, STATUS_NOT_FOUND, "the run had no consumer of the change stream");

@@ -74,9 +74,8 @@ const struct check *const *check_list(void); /* ends with NULL */
 const struct check *check_needing(const json_t *named, enum check_need need);
 const char *verdict_name(enum verdict verdict);
 /* Completes the parameters and evaluates the check. `result->figures` must be set. */
-MUST_CHECK enum status check_evaluate(const struct check *check, struct analysis *analysis,
-                                      struct values given, struct check_result *result,
-                                      struct error *err);
+enum status check_evaluate(const struct check *check, struct analysis *analysis,
+                           struct values given, struct check_result *result, struct error *err);
 /* Sets verdict and text. */
 void check_conclude(struct check_result *result, enum verdict verdict, const char *format, ...)
     PRINTF_LIKE(3, 4);

@@ -609,13 +609,12 @@ static int64_t minimum_exposure(const struct record *record, struct values param
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const struct record *record = analysis->record;
     struct arena *arena = analysis->arena;
     struct durability *d = arena_alloc(arena, sizeof *d);
 
-    (void) err;
     *d = (struct durability){.record = record,
                              .arena = arena,
                              .result = result,

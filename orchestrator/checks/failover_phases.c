@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Where the time of a failover went, and the window that the HA driver predicted for it. */
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -20,7 +21,7 @@ static const struct {
               {EVENT_ha_promote, "promote", 5000}, {EVENT_ha_sync, "sync", 1000},
               {EVENT_ha_route, "route", 5000}};
 enum { DETECT = 0, EXPIRE = 2, PROMOTE = 4, SYNC, ROUTE };
-enum { PHASES = sizeof phases / sizeof phases[0] };
+enum { PHASES = countof(phases) };
 
 /*
  * The first such event in [after, until], else the last one in [from, after); 0 without one. A

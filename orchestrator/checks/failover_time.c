@@ -390,11 +390,10 @@ static void read_params(struct failover *f, struct values params)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     struct failover *f = arena_alloc(analysis->arena, sizeof *f);
 
-    (void) err;
     *f = (struct failover){.record = analysis->record,
                            .arena = analysis->arena,
                            .result = result,

@@ -13,7 +13,7 @@ enum {
     MANY_CONNECTIONS = 10 /* more than in the baseline, to say what one costs */
 };
 
-#define MIB ((double) (1 << 20))
+static constexpr double MIB = 1 << 20;
 
 /* --- judging ---------------------------------------------------------------------------------- */
 
@@ -172,7 +172,7 @@ static void put_numbers(const struct memory_check *all, struct check_result *res
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     struct arena *arena = analysis->arena;
     struct opt_int per_connection = values_int(params, "per-connection");
@@ -186,7 +186,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     const char *const *nodes = database_nodes(analysis->record, arena);
     const char *problem = windows_find(analysis->record, SETTLED_MS, &all.windows);
 
-    (void) err;
     result->of_growth = true;
     if (problem != NULL)
         reasons_add(&all.doubtful, "%s", problem);

@@ -148,7 +148,7 @@ static void conclude(struct integrity *all, struct check_result *result)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const struct record *record = analysis->record;
     struct arena *arena = analysis->arena;
@@ -160,7 +160,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     const struct event_timeline *timeline = RECORD_LAST(record, timeline);
     const char *const *nodes = database_nodes(record, arena);
 
-    (void) err;
     result->unit = "problems";
     result->bound = json_integer(0);
     result->evidence = "journal.ndjson";

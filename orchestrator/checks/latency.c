@@ -9,7 +9,7 @@ static struct estimate of(const struct service *service)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     static const struct baseline_measure measure = {.check = "latency",
                                                     .promised = against_promised_p99,
@@ -21,7 +21,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                                                     .least_writes = SERVICE_LEAST,
                                                     .of = of};
 
-    (void) err;
     against_baseline(&measure, analysis, params, result);
     return STATUS_OK;
 }

@@ -136,14 +136,12 @@ json_t *limit_json(const struct server_limit *limit)
                      limit->recovery_ms.known ? json_integer(limit->recovery_ms.value) : NULL);
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *)
 {
     struct arena *arena = analysis->arena;
     const struct server_limit *limit = limit_of(arena, analysis, &result->figures->availability);
 
-    (void) params;
-    (void) err;
     result->evidence = "journal.ndjson";
     if (limit == NULL) {
         check_conclude(result, VERDICT_SKIPPED, "not evaluated: the scenario has no ramp");

@@ -6,8 +6,8 @@
 #include "orchestrator/analysis/turns.h"
 #include "orchestrator/checks/check.h"
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *)
 {
     const struct record *record = analysis->record;
     struct arena *arena = analysis->arena;
@@ -15,8 +15,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     const char *worked = NULL;
     int64_t count = 0;
 
-    (void) params;
-    (void) err;
     RECORD_EACH (record, member_unfit, finding)
         reasons_add(&failures, "%s: %s", finding->node, finding->text);
     for (const char *const *node = database_nodes(record, arena); *node != NULL; node++) {

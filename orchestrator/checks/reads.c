@@ -93,14 +93,13 @@ static uint64_t count_reads(const struct analysis *analysis, struct promised sou
     return reads;
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *err)
 {
     const struct event_readers_start *start = RECORD_LAST(analysis->record, readers_start);
     struct arena *arena = analysis->arena;
     struct reasons failures = {.arena = arena};
 
-    (void) params;
     result->evidence = "ledger/";
     if (start == NULL)
         return error_set(err, STATUS_NOT_FOUND, "the run had no readers");

@@ -282,7 +282,7 @@ static void judge_user_loads(const struct record *record, struct reasons *failur
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const struct event_recovered *recovered = RECORD_LAST(analysis->record, recovered);
     const struct event_recovery_timeout *timeout = RECORD_LAST(analysis->record, recovery_timeout);
@@ -292,7 +292,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                          : values_int(params, "max").value;
     struct reasons failures = {.arena = analysis->arena}, doubts = failures;
 
-    (void) err;
     result->bound = json_integer(max_ms);
     result->unit = "ms";
     result->evidence = "journal.ndjson";

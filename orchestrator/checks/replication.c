@@ -361,8 +361,8 @@ static void check_state(struct replication *all, const char *const *nodes,
             check_idle_slot(all, standby->node, slot, result);
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *)
 {
     const struct record *record = analysis->record;
     const char *const *nodes = database_nodes(record, analysis->arena);
@@ -375,8 +375,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                               .bad.arena = analysis->arena,
                               .doubtful.arena = analysis->arena};
 
-    (void) params;
-    (void) err;
     result->unit = "standbys";
     result->evidence = "journal.ndjson";
     if (all.event == NULL || !analysis->history.known || nodes[0] == NULL) {

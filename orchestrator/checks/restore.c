@@ -575,11 +575,10 @@ static void evaluate_restored(struct analysis *analysis, const struct event_rest
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const struct event_restore *event = RECORD_LAST(analysis->record, restore);
 
-    (void) err;
     result->unit = "transactions";
     result->evidence = "ledger/";
     if (event == NULL)

@@ -421,13 +421,12 @@ static void measure_overlap(struct single_writer *all, struct analysis *analysis
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     struct arena *arena = analysis->arena;
     struct single_writer *all = arena_alloc(arena, sizeof *all);
     const struct injected *fault = injections_first(&analysis->faults);
 
-    (void) err;
     all->record = analysis->record;
     all->arena = all->wrong.arena = all->doubtful.arena = arena;
     all->result = result;

@@ -3,6 +3,8 @@
  * The server has what it needs of multixacts and subtransactions in its buffers again: when it has
  * to read them from the disk for every row, all sessions queue for these few buffers.
  */
+#include <stdcountof.h>
+
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/analysis/samples/windows.h"
@@ -31,11 +33,11 @@ static struct opt_int reads_of(const struct sample_slru *slru, bool *counted)
                                            slru->old_subtransaction, slru->multixact_member,
                                            slru->multixact_offset,   slru->subtransaction};
 
-    for (size_t i = 0; i < sizeof caches / sizeof caches[0]; i++)
+    for (size_t i = 0; i < countof(caches); i++)
         *counted |= caches[i] != NULL &&
                     (caches[i]->blks_read > 0 || !caches[i]->blks_hit.known ||
                      caches[i]->blks_hit.value > 0 || caches[i]->blks_zeroed.value > 0);
-    return sample_cache_reads(caches, sizeof caches / sizeof caches[0]);
+    return sample_cache_reads(caches, countof(caches));
 }
 
 static void extend(struct span *span, int64_t at_ns, int64_t reads)
@@ -112,12 +114,11 @@ static struct slru find_rates(struct analysis *analysis)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     struct slru slru = find_rates(analysis);
     double limit = slru.before.value + values_real(params, "excess").value;
 
-    (void) err;
     result->unit = "reads/s";
     result->evidence = "samples/";
     if (slru.problem != NULL) {

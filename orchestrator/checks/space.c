@@ -118,7 +118,7 @@ static void conclude(const struct space *space, struct check_result *result)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     const char *const *nodes = database_nodes(analysis->record, analysis->arena);
     struct opt_real room = values_real(params, "room");
@@ -128,7 +128,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                                                : values_real(params, "margin").value,
                           .unknown.arena = analysis->arena};
 
-    (void) err;
     result->of_growth = true;
     for (; *nodes != NULL; nodes++)
         read_node(&space, *nodes);

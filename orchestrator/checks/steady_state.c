@@ -20,14 +20,12 @@ static void take(const struct event_steady_state *event, struct sides *sides)
     }
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *)
 {
     struct sides sides = {.before_bad.arena = analysis->arena, .after_bad.arena = analysis->arena};
     size_t declared = analysis->record->scenario->steady_state.count;
 
-    (void) params;
-    (void) err;
     RECORD_EACH (analysis->record, steady_state, event)
         take(event, &sides);
     result->value = json_integer((json_int_t) sides.after_bad.count);

@@ -8,7 +8,7 @@ static struct estimate of(const struct service *service)
 }
 
 static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+                            struct check_result *result, struct error *)
 {
     static const struct baseline_measure measure = {.check = "throughput",
                                                     .promised = against_promised_rates,
@@ -17,7 +17,6 @@ static enum status evaluate(struct analysis *analysis, struct values params,
                                                     .scale = 1,
                                                     .of = of};
 
-    (void) err;
     against_baseline(&measure, analysis, params, result);
     return STATUS_OK;
 }

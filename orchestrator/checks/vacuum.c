@@ -148,14 +148,12 @@ static void conclude(const struct horizon *horizon, struct check_result *result)
                        horizon->node, holder->age, horizon->next - horizon->next_then);
 }
 
-static enum status evaluate(struct analysis *analysis, struct values params,
-                            struct check_result *result, struct error *err)
+static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
+                            struct error *)
 {
     struct horizon horizon = {.arena = analysis->arena};
     const char *problem = find_horizon(analysis, &horizon, result);
 
-    (void) params;
-    (void) err;
     result->unit = "transactions";
     result->evidence = "samples/";
     if (problem != NULL) {

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -117,7 +118,7 @@ static enum status refuse_connection(const struct invocation *invocation, struct
 {
     static const struct command_option options[] = {CONNECTION_OPTIONS, OPTION_MEMBER};
 
-    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+    for (size_t i = 0; i < countof(options); i++)
         if (options[i].letter != 'y' && invocation_flag(invocation, options[i].name))
             return error_set(err, STATUS_USAGE, "--%s applies only to a connection string",
                              options[i].name);

@@ -43,19 +43,16 @@
  * The topology with these options applied. `name` is a connection string, a lab or a file; NULL:
  * --url, -t or the running lab. The server of a connection string is contacted, and shown.
  */
-MUST_CHECK enum status access_topology(struct arena *arena, const struct invocation *invocation,
-                                       const char *name, struct topology **ret_topology,
-                                       struct error *err);
+enum status access_topology(struct arena *arena, const struct invocation *invocation,
+                            const char *name, struct topology **ret_topology, struct error *err);
 /* Reads NAME=COMMAND, the value of that option. */
-MUST_CHECK enum status access_named_command(struct arena *arena, const char *option,
-                                            const char *text, struct topology_action *ret_action,
-                                            struct error *err);
-MUST_CHECK enum status access_actions(struct arena *arena, const struct invocation *invocation,
-                                      struct topology *topology, struct error *err);
+enum status access_named_command(struct arena *arena, const char *option, const char *text,
+                                 struct topology_action *ret_action, struct error *err);
+enum status access_actions(struct arena *arena, const struct invocation *invocation,
+                           struct topology *topology, struct error *err);
 /* Where no node policy protects the server: refuses production, shows the load, and asks. */
-MUST_CHECK enum status access_confirm(const struct invocation *invocation,
-                                      const struct topology *topology,
-                                      const struct scenario *const *scenarios, size_t count,
-                                      struct error *err);
+enum status access_confirm(const struct invocation *invocation, const struct topology *topology,
+                           const struct scenario *const *scenarios, size_t count,
+                           struct error *err);
 
 #endif

@@ -8,7 +8,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_COMMAND_H
 #define ORDEAL_ORCHESTRATOR_COMMAND_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "orchestrator/base/exit_code.h"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* `ordeal checks [NAME]` */
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include "lib/base/owned.h"
@@ -66,7 +67,7 @@ static int unknown_check(const char *name)
     const char *names[64] = {NULL};
     struct error err = {0};
 
-    for (size_t i = 0; list[i] != NULL && i + 1 < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; list[i] != NULL && i + 1 < countof(names); i++)
         names[i] = list[i]->name;
     const char *nearest = nearest_word(name, names);
     error_set(&err, STATUS_USAGE, "there is no check %s", name);

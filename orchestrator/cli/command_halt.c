@@ -81,11 +81,10 @@ static void on_answer(void *argument, enum status status, const json_t *result,
 }
 
 static void on_connection(void *argument, const struct topology_node *node, bool connected,
-                          const struct error *reason)
+                          const struct error *)
 {
     struct broadcast *broadcast = argument;
 
-    (void) reason;
     for (size_t i = 0; connected && i < broadcast->count; i++) {
         struct told *told = &broadcast->nodes[i];
 

@@ -2,6 +2,7 @@
 /* `ordeal init`: writes or updates the topology of a running cluster. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -200,11 +201,10 @@ static const char *portable_path(const struct init *init, const char *path)
     return path;
 }
 
-static enum status describe(struct init *init, struct error *err)
+static enum status describe(struct init *init, struct error *)
 {
     struct topology_ssh *ssh = &init->cluster.ssh;
 
-    (void) err;
     ssh->key = portable_path(init, ssh->key);
     ssh->known_hosts = portable_path(init, ssh->known_hosts);
     ssh->config = portable_path(init, ssh->config);
@@ -323,7 +323,7 @@ static int run(const struct invocation *invocation)
                         .cluster.site = {SITE_PROGRAMS, SITE_CONFIG, SITE_STATE}};
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+    for (size_t i = 0; i < countof(steps); i++)
         if (steps[i](&init, &err) != STATUS_OK)
             return command_fail(&err);
     return EXIT_PASS;

@@ -25,7 +25,7 @@
 #include "topologies/ha/ha.h"
 
 enum { HOLD_MIN_MS = 100 };
-#define HOLD_MAX_MS INT64_C(86400000)
+static constexpr int64_t HOLD_MAX_MS = 86400000;
 
 struct inject {
     struct arena *arena;

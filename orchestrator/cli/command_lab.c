@@ -17,15 +17,12 @@
 #include "topologies/lab/programs.h"
 
 #define OPTION_FILE                                                                                \
-    {                                                                                              \
-        .name = "topology", .letter = 't', .value = "FILE",                                        \
-        .help = "lab file, or a shipped lab such as patroni; it also names the lab, unless "       \
-                "--name is given"                                                                  \
-    }
-#define OPTION_NAME                                                                                \
-    {                                                                                              \
-        .name = "name", .value = "NAME", .help = "name of the lab"                                 \
-    }
+    {.name = "topology",                                                                           \
+     .letter = 't',                                                                                \
+     .value = "FILE",                                                                              \
+     .help = "lab file, or a shipped lab such as patroni; it also names the lab, unless "          \
+             "--name is given"}
+#define OPTION_NAME {.name = "name", .value = "NAME", .help = "name of the lab"}
 
 static const struct command_option lab_options[] = {OPTION_FILE, OPTION_NAME, {.name = NULL}};
 

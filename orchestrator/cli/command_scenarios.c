@@ -7,6 +7,7 @@
  */
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -35,8 +36,6 @@ static const struct {
     {"standard", "Node loss, memory, overload and restore; for `certify`"},
     {"full", "Also drives, DCS, crashes under load; before production"},
 };
-
-#define LEVEL_COUNT (sizeof levels / sizeof levels[0])
 
 /* These demonstrate Ordeal rather than test a cluster, so only -v and a search list them. */
 static bool is_demonstration(const char *name)
@@ -81,7 +80,7 @@ static void add_step(struct arena *arena, json_t *needs, const struct step *step
         process != NULL && ha_find(process) != NULL ? process : NULL,
         names_role(step, "dcs") ? "dcs" : NULL, names_role(step, "proxy") ? "proxy" : NULL};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (names[i] != NULL)
             json_object_set_new(needs, names[i], json_true());
     add_fault_needs(needs, step->fault != NULL ? step->fault->needs : 0);
@@ -170,7 +169,7 @@ static void print_brief_profile(struct arena *arena, const struct profile *profi
 }
 
 struct catalog {
-    const struct profile *levels[LEVEL_COUNT]; /* NULL: not installed */
+    const struct profile *levels[countof(levels)]; /* NULL: not installed */
     struct {
         size_t count;
         const struct profile **items;
@@ -202,13 +201,13 @@ static enum status read_catalog(struct arena *arena, bool whole, struct catalog 
             continue;
         TRY(files_scenario(arena, shipped_file(arena, SHIPPED_SCENARIOS, *names), NULL, &file,
                            err));
-        while (level < LEVEL_COUNT && strcmp(levels[level].name, *names) != 0)
+        while (level < countof(levels) && strcmp(levels[level].name, *names) != 0)
             level++;
         if (file.profile == NULL) {
             catalog->scenarios.items[catalog->scenarios.count++] = file.scenario;
             continue;
         }
-        if (level < LEVEL_COUNT)
+        if (level < countof(levels))
             catalog->levels[level] = file.profile;
         else
             catalog->topics.items[catalog->topics.count++] = file.profile;
@@ -227,7 +226,7 @@ static void print_scenarios(struct arena *arena, struct scenario *const *scenari
 static void print_long(struct arena *arena, const struct catalog *catalog)
 {
     printf("%-34s %8s\n", "PROFILE", "DURATION");
-    for (size_t i = 0; i < LEVEL_COUNT; i++)
+    for (size_t i = 0; i < countof(levels); i++)
         if (catalog->levels[i] != NULL)
             print_profile(arena, catalog->levels[i]);
     for (size_t i = 0; i < catalog->topics.count; i++)
@@ -255,7 +254,7 @@ static void print_names(struct scenario *const *scenarios, size_t count)
 static void print_brief(struct arena *arena, const struct catalog *catalog)
 {
     printf("profiles by level\n");
-    for (size_t i = 0; i < LEVEL_COUNT; i++)
+    for (size_t i = 0; i < countof(levels); i++)
         if (catalog->levels[i] != NULL)
             print_brief_profile(arena, catalog->levels[i], levels[i].use);
     printf("\nprofiles by topic\n");

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <pwd.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -313,7 +314,7 @@ enum status files_ssh_options(const struct invocation *invocation, struct topolo
     static char key[2 * PATH_MAX], config[2 * PATH_MAX], known_hosts[2 * PATH_MAX];
     const char *jump = invocation_option(invocation, "jump");
 
-    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++)
+    for (size_t i = 0; i < countof(options); i++)
         ssh->given |= invocation_option(invocation, options[i].name) != NULL;
     override_path(invocation_option(invocation, "identity"), key, &ssh->key);
     override_path(invocation_option(invocation, "ssh-config"), config, &ssh->config);

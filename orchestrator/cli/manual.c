@@ -2,6 +2,7 @@
 #include "orchestrator/cli/manual.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -33,7 +34,7 @@ static const struct entry {
 #undef TASK
 };
 
-#define CONTENTS_END (contents + sizeof contents / sizeof contents[0])
+#define CONTENTS_END (contents + countof(contents))
 
 static const char *const option_headings[OPTION_GROUP_COUNT] = {
     [FOR_COMMAND] = "options",
@@ -59,8 +60,6 @@ static const struct {
     {EXIT_USAGE, "invalid command line"},
     {EXIT_INTERNAL, "internal error in Ordeal"},
 };
-
-#define EXIT_CODE_COUNT (sizeof exit_codes / sizeof exit_codes[0])
 
 static const char purpose[] =
     "Ordeal injects failures into a highly available PostgreSQL cluster and checks that no "
@@ -110,7 +109,7 @@ void manual_overview(struct buffer *text)
     put_row(text, "--completion", COMMAND_COLUMN, "print the completion script for bash");
     put_row(text, "--version", COMMAND_COLUMN, "print the version");
     buffer_puts(text, "\nexit codes\n");
-    for (size_t i = 0; i < EXIT_CODE_COUNT; i++) {
+    for (size_t i = 0; i < countof(exit_codes); i++) {
         char code[16];
 
         snprintf(code, sizeof code, "%2d", exit_codes[i].code);
@@ -279,7 +278,7 @@ void manual_page(struct buffer *text)
               "highlighted.\n"
               ".TP\n.B TERM\nIf unset or dumb, progress is printed as plain lines, as in a pipe.\n"
               ".SH EXIT STATUS\n");
-    for (size_t i = 0; i < EXIT_CODE_COUNT; i++) {
+    for (size_t i = 0; i < countof(exit_codes); i++) {
         buffer_printf(text, ".TP\n.B %d\n", exit_codes[i].code);
         roff(text, exit_codes[i].meaning);
         buffer_puts(text, "\n");
@@ -341,7 +340,7 @@ void manual_markdown(struct buffer *text)
         else
             markdown_command(entry->command, text);
     buffer_puts(text, "\n## Exit codes\n\n| Code | Meaning |\n|---|---|\n");
-    for (size_t i = 0; i < EXIT_CODE_COUNT; i++)
+    for (size_t i = 0; i < countof(exit_codes); i++)
         buffer_printf(text, "| %d | %s |\n", exit_codes[i].code, exit_codes[i].meaning);
 }
 

@@ -21,9 +21,8 @@ bool recover_actions_settle(const struct recover_actions *self);
 /* Names each undo that is still owed; true if there is none. */
 bool recover_actions_report(const struct recover_actions *self);
 /* The command that --undo gives for that action, or NULL. Checks the syntax of all of them. */
-MUST_CHECK enum status recover_actions_command(struct arena *arena,
-                                               const struct invocation *invocation,
-                                               const char *action, const char *const **ret_argv,
-                                               struct error *err);
+enum status recover_actions_command(struct arena *arena, const struct invocation *invocation,
+                                    const char *action, const char *const **ret_argv,
+                                    struct error *err);
 
 #endif

@@ -89,12 +89,10 @@ enum status recover_kept_discard(struct arena *arena, const struct topology *top
     return status == STATUS_OK ? STATUS_OK : error_context(err, "could not discard the kept copy");
 }
 
-static void print_event(void *argument, const char *event, const char *node, json_t *details)
+static void print_event(void *, const char *, const char *node, json_t *details)
 {
     const char *text = values_text((struct values){details}, "text");
 
-    (void) argument;
-    (void) event;
     if (text != NULL)
         fprintf(stderr, "%-12s %s\n", node, text);
     json_decref(details);

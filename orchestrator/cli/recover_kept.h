@@ -13,11 +13,11 @@
 bool recover_kept_advise(struct arena *arena, const struct topology *topology,
                          const struct record *record);
 /* --start-from NAME; does nothing for NULL. */
-MUST_CHECK enum status recover_kept_start(struct arena *arena, const struct topology *topology,
-                                          const struct record *record, const char *name,
-                                          bool risk_all_data, struct error *err);
+enum status recover_kept_start(struct arena *arena, const struct topology *topology,
+                               const struct record *record, const char *name, bool risk_all_data,
+                               struct error *err);
 /* --discard-copy */
-MUST_CHECK enum status recover_kept_discard(struct arena *arena, const struct topology *topology,
-                                            const struct record *record, struct error *err);
+enum status recover_kept_discard(struct arena *arena, const struct topology *topology,
+                                 const struct record *record, struct error *err);
 
 #endif

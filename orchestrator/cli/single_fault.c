@@ -142,10 +142,8 @@ static void take_last_observation(struct single_node *on)
         on->took_effect = active;
 }
 
-static void ignore_answer(void *argument, enum status status, const json_t *result,
-                          const struct error *error)
+static void ignore_answer(void *, enum status, const json_t *, const struct error *)
 {
-    (void) argument, (void) status, (void) result, (void) error;
 }
 
 /* The OOM killer may take the HA manager at any time. start_units() reports what was started. */

@@ -31,7 +31,7 @@ struct single_fault {
 };
 
 /* Undone when it returns, also after an error or cluster_abort(). */
-MUST_CHECK enum status single_fault_carry_out(struct single_fault *single, struct error *err);
+enum status single_fault_carry_out(struct single_fault *single, struct error *err);
 /* On every node, and until the end. */
 bool single_fault_took_effect(const struct single_fault *single);
 

@@ -7,8 +7,8 @@
 #include "orchestrator/result/baseline.h"
 
 /* Evaluates a run, a profile or repeats, and writes nothing. */
-MUST_CHECK enum status baseline_load(struct arena *arena, const char *folder,
-                                     struct sequence *ret_runs, struct error *err);
+enum status baseline_load(struct arena *arena, const char *folder, struct sequence *ret_runs,
+                          struct error *err);
 /* One run as a sequence. */
 struct sequence baseline_single(struct arena *arena, const struct result *result);
 const struct baseline *baseline_compare(const struct sequence *before, const struct sequence *now);

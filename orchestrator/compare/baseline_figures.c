@@ -39,9 +39,8 @@ struct quantity {
 
 /* ---- one run ---- */
 
-static struct reading outage_of_run(const struct part *part, const struct quantity *quantity)
+static struct reading outage_of_run(const struct part *part, const struct quantity *)
 {
-    (void) quantity;
     return (struct reading){part->outage.known, part->uninterrupted ? 0 : part->outage.ms,
                             part->resolution.ms, part->unended};
 }
@@ -53,16 +52,14 @@ static struct reading phase_of_run(const struct part *part, const struct quantit
     return (struct reading){.known = phase->known, .value = phase->ms};
 }
 
-static struct reading failover_of_run(const struct part *part, const struct quantity *quantity)
+static struct reading failover_of_run(const struct part *part, const struct quantity *)
 {
-    (void) quantity;
     return (struct reading){part->failover.known, part->failover.ms, part->failover_error.ms,
                             part->unended && !part->failover.known};
 }
 
-static struct reading lost_of_run(const struct part *part, const struct quantity *quantity)
+static struct reading lost_of_run(const struct part *part, const struct quantity *)
 {
-    (void) quantity;
     return (struct reading){.known = part->has_lost, .value = (double) part->lost};
 }
 

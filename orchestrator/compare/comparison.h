@@ -23,7 +23,7 @@ enum { SERVER_A, SERVER_B, SERVERS };
  * difference that matters, and so does one that reaches beyond so many times to either side of 1:
  * that is no finding, and no pass.
  */
-#define COMPARISON_BLUNT 1.25
+constexpr double COMPARISON_BLUNT = 1.25;
 
 struct comparison_round {
     int first;               /* SERVER_A or SERVER_B */

@@ -23,12 +23,11 @@
 #ifndef ORDEAL_ORCHESTRATOR_PAIRED_H
 #define ORDEAL_ORCHESTRATOR_PAIRED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
-#define PAIRED_MARGIN 0.02     /* part of the first */
-#define PAIRED_LEVEL 0.01      /* false alarms, a comparison */
-#define PAIRED_CONFIDENCE 0.95 /* of the interval of one ratio by itself */
+constexpr double PAIRED_MARGIN = 0.02;     /* part of the first */
+constexpr double PAIRED_LEVEL = 0.01;      /* false alarms, a comparison */
+constexpr double PAIRED_CONFIDENCE = 0.95; /* of the interval of one ratio by itself */
 
 enum { PAIRED_LEAST = 3 }; /* pairs; with fewer nothing is known */
 

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/embed.h"
 #include "lib/data/json.h"
 #include "lib/os/host_lookup.h"
 #include "lib/rpc/rpc.h"
@@ -15,7 +14,9 @@
 #include "orchestrator/deploy/certificates.h"
 #include "topologies/cluster/cluster.h"
 
-EMBED_TEXT(deploy_unit_template, "packaging/ordeald.service");
+static const char deploy_unit_template[] = {
+#embed "../../packaging/ordeald.service"
+    , 0};
 
 enum { CONFIRM_MS = 20000, MIB = 1024 * 1024 };
 

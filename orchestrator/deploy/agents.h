@@ -8,9 +8,9 @@
 #include "orchestrator/deploy/inspection.h"
 
 /* The bundle, ordeald.conf and, if they exist yet, the certificates of one host. */
-MUST_CHECK enum status agent_files(const struct site *site, const struct topology_node *node,
-                                   const struct inspection *inspection, const struct bundle *bundle,
-                                   struct payloads *ret_files, struct error *err);
+enum status agent_files(const struct site *site, const struct topology_node *node,
+                        const struct inspection *inspection, const struct bundle *bundle,
+                        struct payloads *ret_files, struct error *err);
 /* The size of those that the host does not have. */
 int64_t agent_bytes_missing(struct arena *arena, const struct inspection *inspection,
                             const struct payloads *files);
@@ -29,8 +29,8 @@ void agents_start(struct site *site, const struct inspection *inspections,
  * Connects to each agent as a run would. `policies` gets the member `policy` of each host's
  * `hello`, in the site's arena, or NULL.
  */
-MUST_CHECK enum status agents_confirm(struct site *site, const struct hello_policy **policies,
-                                      struct error *err);
+enum status agents_confirm(struct site *site, const struct hello_policy **policies,
+                           struct error *err);
 /* For each database node in `asked`: why its agent cannot GET `path` from the manager, or NULL. */
 const char **agents_api_problems(const struct site *site, const char *path, const bool *asked);
 

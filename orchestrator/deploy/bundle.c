@@ -5,6 +5,7 @@
 #include <elf.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -33,7 +34,7 @@ static bool is_glibc(const char *name)
                                            "librt.so",     "libutil.so", "libpthread.so",
                                            "libresolv.so", "libanl.so",  "ld-linux"};
 
-    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+    for (size_t i = 0; i < countof(prefixes); i++)
         if (strncmp(path_base(name), prefixes[i], strlen(prefixes[i])) == 0)
             return true;
     return false;
@@ -138,7 +139,7 @@ static enum status add_programs(struct arena *arena, const struct topology *topo
     bool own = access(arena_printf(arena, "%s/libpq.so.5", libraries), F_OK) != 0;
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; status == STATUS_OK && i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; status == STATUS_OK && i < countof(names); i++) {
         if (names[i] == NULL)
             continue;
         const char *source = arena_printf(arena, "%s/%s", directory, names[i]);

@@ -18,14 +18,13 @@ struct bundle {
  * is NULL. Their libraries are those in its subdirectory lib if it has one, or else this host's.
  * Without a topology, it takes all programs.
  */
-MUST_CHECK enum status bundle_collect(struct arena *arena, const struct topology *topology,
-                                      const char *directory, struct bundle *ret_bundle,
-                                      struct error *err);
+enum status bundle_collect(struct arena *arena, const struct topology *topology,
+                           const char *directory, struct bundle *ret_bundle, struct error *err);
 /* Writes a new directory from which bundle_collect() takes the same files on any host. */
-MUST_CHECK enum status bundle_save(struct arena *arena, const struct bundle *bundle,
-                                   const char *directory, struct error *err);
+enum status bundle_save(struct arena *arena, const struct bundle *bundle, const char *directory,
+                        struct error *err);
 /* Can it run on a host with this `uname -m` and `getconf GNU_LIBC_VERSION` ("": not glibc)? */
-MUST_CHECK enum status bundle_check_host(const struct bundle *bundle, const char *machine,
-                                         const char *libc, struct error *err);
+enum status bundle_check_host(const struct bundle *bundle, const char *machine, const char *libc,
+                              struct error *err);
 
 #endif

@@ -16,11 +16,11 @@ struct certificate_plan {
  * Finds what is missing, expires soon or is signed by another CA; with `renew`, every certificate
  * but the CA's. Changes nothing, and appends a line to `text` for each change.
  */
-MUST_CHECK enum status certificates_plan(struct arena *arena, const struct topology *topology,
-                                         bool renew, struct certificate_plan *ret_plan,
-                                         struct buffer *text, struct error *err);
-MUST_CHECK enum status certificates_issue(struct arena *arena, const struct topology *topology,
-                                          const struct certificate_plan *plan, struct error *err);
+enum status certificates_plan(struct arena *arena, const struct topology *topology, bool renew,
+                              struct certificate_plan *ret_plan, struct buffer *text,
+                              struct error *err);
+enum status certificates_issue(struct arena *arena, const struct topology *topology,
+                               const struct certificate_plan *plan, struct error *err);
 struct tls_files certificates_of_node(struct arena *arena, const struct topology *topology,
                                       const struct topology_node *node);
 /* Prints a warning about the certificate that expires first, if that is soon. */

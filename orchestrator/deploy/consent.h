@@ -18,10 +18,10 @@ void changes_add_lines(struct arena *arena, struct changes *changes, const char 
 void changes_print(const struct changes *changes);
 
 /* STATUS_REFUSED unless `yes` is set or the answer on stdin is yes. */
-MUST_CHECK enum status consent_ask(const char *question, bool yes, struct error *err);
+enum status consent_ask(const char *question, bool yes, struct error *err);
 /* Its two halves, for a caller that must wait for the answer in its own way. */
 void consent_print_question(const char *question);
-MUST_CHECK enum status consent_read_answer(struct error *err);
+enum status consent_read_answer(struct error *err);
 /* The policy file that records this user's consent. `allow`: the entries of its list, or NULL. */
 const char *consent_policy(struct arena *arena, bool yes, bool target, const json_t *allow);
 /* Lines for the list of a policy that exists: a comment that records the consent, and `entries`. */

@@ -19,9 +19,9 @@ struct database_plan;
  * Changes nothing. Appends one line to `text` for each change that database_deploy() will make. For
  * an upgrade, a server that is down is no error: see database_postponed().
  */
-MUST_CHECK enum status database_plan_deploy(struct site *site, const struct deploy_options *options,
-                                            bool is_upgrade, struct database_plan **ret_plan,
-                                            struct buffer *text, struct error *err);
+enum status database_plan_deploy(struct site *site, const struct deploy_options *options,
+                                 bool is_upgrade, struct database_plan **ret_plan,
+                                 struct buffer *text, struct error *err);
 /* Why database_deploy() cannot be called now, or NULL. */
 const char *database_postponed(const struct database_plan *plan);
 /* A database of the cluster that is marked as production, or NULL. */
@@ -31,14 +31,13 @@ const char *database_production(const struct database_plan *plan);
  * SITE_PROGRAMS/ordeald exist on every host that has no error. Unless the user has `agreed`, it
  * asks before it adds a rule that only a login shows to be missing.
  */
-MUST_CHECK enum status database_deploy(struct site *site, struct database_plan *plan, bool agreed,
-                                       struct error *err);
+enum status database_deploy(struct site *site, struct database_plan *plan, bool agreed,
+                            struct error *err);
 
 /* The same for removing what the records name. The agents are stopped before the second. */
-MUST_CHECK enum status database_plan_undeploy(struct site *site, struct database_plan **ret_plan,
-                                              struct buffer *text, struct error *err);
+enum status database_plan_undeploy(struct site *site, struct database_plan **ret_plan,
+                                   struct buffer *text, struct error *err);
 /* Removes its own records last; after a failure they stay, for the next attempt. */
-MUST_CHECK enum status database_undeploy(struct site *site, struct database_plan *plan,
-                                         struct error *err);
+enum status database_undeploy(struct site *site, struct database_plan *plan, struct error *err);
 
 #endif

@@ -2,6 +2,7 @@
 #include "orchestrator/deploy/deploy.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,7 +94,7 @@ static enum status check_unshared(const struct deployment *deployment, size_t in
                        {"config-identity", SITE_CONFIG},
                        {"state-identity", SITE_STATE}};
 
-    for (size_t i = 0; i < sizeof directories / sizeof *directories; i++) {
+    for (size_t i = 0; i < countof(directories); i++) {
         const char *other = node_with_same(deployment, index, directories[i].key);
 
         if (other == NULL)

@@ -14,10 +14,10 @@ struct deploy_options {
     const char *agent;    /* directory of the agent's programs; NULL: this program's */
 };
 
-MUST_CHECK enum status deploy(struct arena *arena, const struct topology *topology,
-                              const struct deploy_options *options, struct error *err);
+enum status deploy(struct arena *arena, const struct topology *topology,
+                   const struct deploy_options *options, struct error *err);
 /* Sets `ret_has_leftovers` if it fails because something remains on some of the hosts. */
-MUST_CHECK enum status undeploy(struct arena *arena, const struct topology *topology, bool yes,
-                                bool *ret_has_leftovers, struct error *err);
+enum status undeploy(struct arena *arena, const struct topology *topology, bool yes,
+                     bool *ret_has_leftovers, struct error *err);
 
 #endif

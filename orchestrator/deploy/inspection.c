@@ -5,14 +5,17 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/embed.h"
 #include "lib/os/container.h"
 #include "lib/os/owner.h"
 #include "orchestrator/base/hint.h"
 #include "topologies/cluster/cluster.h"
 
-EMBED_TEXT(deploy_node_script, "orchestrator/deploy/node.sh");
-EMBED_TEXT(deploy_service_script, "orchestrator/deploy/service.sh");
+static const char deploy_node_script[] = {
+#embed "node.sh"
+    , 0};
+static const char deploy_service_script[] = {
+#embed "service.sh"
+    , 0};
 
 static const char **copy_of(struct arena *arena, const char *const *words)
 {

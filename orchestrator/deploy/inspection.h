@@ -16,8 +16,9 @@ struct inspection {
 /* A function of node.sh or service.sh with its arguments; `words` ends with NULL. */
 struct remote_command node_command(struct arena *arena, const char *const *words);
 struct remote_command service_command(struct arena *arena, const char *const *words);
-#define NODE_COMMAND(arena, ...) node_command(arena, (const char *const[]){__VA_ARGS__, NULL})
-#define SERVICE_COMMAND(arena, ...) service_command(arena, (const char *const[]){__VA_ARGS__, NULL})
+#define NODE_COMMAND(arena, ...) node_command(arena, (const char *const[]) {__VA_ARGS__, NULL})
+#define SERVICE_COMMAND(arena, ...)                                                                \
+    service_command(arena, (const char *const[]) {__VA_ARGS__, NULL})
 
 /*
  * One inspection for each host; changes nothing. A host on which a fault is active or a run is in

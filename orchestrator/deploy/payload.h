@@ -24,9 +24,8 @@ struct payloads {
 /* `data` must live as long as the arena. */
 void payloads_add(struct arena *arena, struct payloads *list, const char *path, const char *mode,
                   const char *data, size_t size);
-MUST_CHECK enum status payloads_add_file(struct arena *arena, struct payloads *list,
-                                         const char *path, const char *mode, const char *source,
-                                         struct error *err);
+enum status payloads_add_file(struct arena *arena, struct payloads *list, const char *path,
+                              const char *mode, const char *source, struct error *err);
 const struct payload *payloads_find(const struct payloads *list, const char *path);
 const char *payload_sha256(struct arena *arena, const char *data, size_t size);
 

@@ -3,6 +3,7 @@
 #include "orchestrator/base/hint.h"
 
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -134,7 +135,7 @@ void site_begin_changes(void)
     const struct sigaction action = {.sa_handler = on_interruption, .sa_flags = (int) SA_RESETHAND};
     struct sigaction before;
 
-    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
+    for (size_t i = 0; i < countof(numbers); i++)
         if (sigaction(numbers[i], NULL, &before) == 0 && before.sa_handler == SIG_DFL)
             sigaction(numbers[i], &action, NULL);
 }

@@ -3,8 +3,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_SITE_H
 #define ORDEAL_ORCHESTRATOR_SITE_H
 
-#include <stdbool.h>
-
 #include "topologies/ssh/remote.h"
 #include "topologies/topology.h"
 
@@ -29,8 +27,8 @@ struct site {
 };
 
 /* Logs in to every node. A failed login is that host's error. */
-MUST_CHECK enum status site_open(struct arena *arena, const struct topology *topology,
-                                 struct site **ret_site, struct error *err);
+enum status site_open(struct arena *arena, const struct topology *topology, struct site **ret_site,
+                      struct error *err);
 
 /*
  * Runs commands[i] on hosts[i], all at the same time, unless it has no script or the host has an
@@ -44,10 +42,8 @@ struct remote_command *site_commands(const struct site *site);
  * Print each host's error to stderr, and return `status` or else an error if a host has one. The
  * first says that nothing was changed, the second that the command can be repeated.
  */
-MUST_CHECK enum status site_report_unchanged(const struct site *site, enum status status,
-                                             struct error *err);
-MUST_CHECK enum status site_report_unfinished(const struct site *site, enum status status,
-                                              struct error *err);
+enum status site_report_unchanged(const struct site *site, enum status status, struct error *err);
+enum status site_report_unfinished(const struct site *site, enum status status, struct error *err);
 
 /* From now on, SIGINT, SIGTERM and SIGHUP say how to go on before they end the process. */
 void site_begin_changes(void);

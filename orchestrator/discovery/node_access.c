@@ -3,12 +3,13 @@
 
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "lib/os/container.h"
 
-EMBED_TEXT(node_local_sql_sh, "orchestrator/discovery/local_sql.sh");
+static const char node_local_sql_sh[] = {
+#embed "local_sql.sh"
+    , 0};
 
 /* Exit codes of the scripts. */
 enum { EXIT_SQL_ERROR = 3, EXIT_NOT_RUNNING = 10, EXIT_NO_LOGIN = 11 };

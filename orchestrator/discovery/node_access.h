@@ -30,9 +30,9 @@ struct remote_command node_manager_command(struct arena *arena, struct remote *r
  * STATUS_NOT_FOUND: PostgreSQL or the manager does not run there. STATUS_REFUSED: no superuser
  * login works. STATUS_DATABASE: a statement failed. Otherwise the command's own status.
  */
-MUST_CHECK enum status node_result(const struct remote_command *command, struct error *err);
+enum status node_result(const struct remote_command *command, struct error *err);
 /* The same, and the output as one JSON object or array, which the arena owns. */
-MUST_CHECK enum status node_json(struct arena *arena, const struct remote_command *command,
-                                 json_t **ret_json, struct error *err);
+enum status node_json(struct arena *arena, const struct remote_command *command, json_t **ret_json,
+                      struct error *err);
 
 #endif

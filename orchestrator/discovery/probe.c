@@ -1,21 +1,35 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/discovery/probe.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/data/list.h"
 #include "lib/os/daemon_config.h"
 #include "lib/os/host_lookup.h"
 
-EMBED_TEXT(probe_host_sh, "orchestrator/discovery/probe_host.sh");
-EMBED_TEXT(probe_names_sh, "orchestrator/discovery/probe_names.sh");
-EMBED_TEXT(probe_storage_sh, "orchestrator/discovery/probe_storage.sh");
-EMBED_TEXT(archive_command_sh, "orchestrator/discovery/archive_command.sh");
-EMBED_TEXT(probe_archive_sh, "orchestrator/discovery/probe_archive.sh");
-EMBED_TEXT(probe_dcs_sh, "orchestrator/discovery/probe_dcs.sh");
-EMBED_TEXT(probe_paths_sh, "orchestrator/discovery/probe_paths.sh");
+static const char probe_host_sh[] = {
+#embed "probe_host.sh"
+    , 0};
+static const char probe_names_sh[] = {
+#embed "probe_names.sh"
+    , 0};
+static const char probe_storage_sh[] = {
+#embed "probe_storage.sh"
+    , 0};
+static const char archive_command_sh[] = {
+#embed "archive_command.sh"
+    , 0};
+static const char probe_archive_sh[] = {
+#embed "probe_archive.sh"
+    , 0};
+static const char probe_dcs_sh[] = {
+#embed "probe_dcs.sh"
+    , 0};
+static const char probe_paths_sh[] = {
+#embed "probe_paths.sh"
+    , 0};
 
 const char *probe_script(struct arena *arena, enum probe probe)
 {
@@ -154,7 +168,7 @@ static void read_protected(struct record *record)
     struct found_volume *volumes[] = {&record->host->data, &record->host->wal};
     const char *path = field(record), *file_system = field(record);
 
-    for (size_t i = 0; i < sizeof volumes / sizeof volumes[0]; i++)
+    for (size_t i = 0; i < countof(volumes); i++)
         if (volumes[i]->shared_with == NULL && text_equals(volumes[i]->file_system, file_system))
             volumes[i]->shared_with = path;
 }
@@ -235,7 +249,7 @@ void probe_read(struct arena *arena, const char *output, struct found_host *host
         struct record record = {arena, host, texts_split(arena, lines.items[i], "\t"), 0};
         const char *kind = field(&record);
 
-        for (size_t j = 0; j < sizeof readers / sizeof readers[0]; j++)
+        for (size_t j = 0; j < countof(readers); j++)
             if (strcmp(kind, readers[j].kind) == 0)
                 readers[j].read(&record);
     }

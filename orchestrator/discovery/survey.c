@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/list.h"
@@ -164,7 +165,7 @@ static struct remote_command ask_storage(struct survey *survey, const struct fou
     if (host->server == NULL)
         return (struct remote_command){0};
     LIST_ADD(survey->arena, arguments, host->server->data);
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+    for (size_t i = 0; i < countof(paths); i++)
         LIST_ADD(survey->arena, arguments, paths[i]);
     return survey_probe(survey, host, PROBE_STORAGE, &arguments);
 }
@@ -223,7 +224,7 @@ static struct remote_command ask_dcs(struct survey *survey, const struct found_h
     const char *url = arena_printf(arena, "%s://%s", api->tls ? "https" : "http",
                                    found_target_text(arena, target));
     const char *words[] = {manager->dcs_kind, url, api->ca, api->certificate, api->key};
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; i < countof(words); i++)
         LIST_ADD(arena, arguments, words[i]);
     struct remote_command command = survey_probe(survey, host, PROBE_DCS, &arguments);
     command.script = container_script(arena, host->server->data, command.script);
@@ -267,7 +268,7 @@ static enum status look_closer(struct survey *survey, struct error *err)
         if (cluster->hosts[i]->addresses.count == 0)
             return error_set(err, STATUS_UNSUPPORTED, "%s has only loopback addresses",
                              cluster->hosts[i]->destination);
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+    for (size_t i = 0; i < countof(steps); i++)
         TRY(survey_run(survey, &steps[i], cluster->hosts, cluster->count, err));
     return STATUS_OK;
 }
@@ -280,7 +281,7 @@ enum status survey_collect(struct arena *arena, const struct survey_request *req
     struct survey survey = {.arena = arena, .request = request, .cluster = cluster};
     enum status status = ssh_client_new(arena, &cluster->ssh, &survey.ssh, err);
 
-    for (size_t i = 0; i < sizeof stages / sizeof stages[0] && status == STATUS_OK; i++)
+    for (size_t i = 0; i < countof(stages) && status == STATUS_OK; i++)
         status = stages[i](&survey, err);
     for (size_t i = 0; i < survey.remotes.count; i++)
         remote_close(survey.remotes.items[i]);

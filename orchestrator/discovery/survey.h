@@ -17,7 +17,7 @@ struct survey_request {
 };
 
 /* Fills `cluster`, of which the caller has set its part. */
-MUST_CHECK enum status survey_collect(struct arena *arena, const struct survey_request *request,
-                                      struct found_cluster *cluster, struct error *err);
+enum status survey_collect(struct arena *arena, const struct survey_request *request,
+                           struct found_cluster *cluster, struct error *err);
 
 #endif

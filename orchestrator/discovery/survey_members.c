@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* What a member's PostgreSQL and HA manager say about themselves and about the other members. */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -177,7 +178,7 @@ static void find_api_files(struct arena *arena, const struct found_host *host,
     const char *script = arena_printf(
         arena, "%s%scontainer_host_path \"$(container_of \"$1\")\" \"$2\"", owner_sh, container_sh);
 
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    for (size_t i = 0; i < countof(paths); i++) {
         const char *words[] = {host->server->data, *paths[i], NULL};
         struct remote_command command = {
             .remote = host->remote, .script = script, .arguments = words};

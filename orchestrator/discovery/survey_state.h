@@ -54,22 +54,21 @@ struct survey_step {
                         const struct remote_command *command, struct error *err);
 };
 
-MUST_CHECK enum status survey_run(struct survey *survey, const struct survey_step *step,
-                                  struct found_host *const *hosts, size_t count, struct error *err);
+enum status survey_run(struct survey *survey, const struct survey_step *step,
+                       struct found_host *const *hosts, size_t count, struct error *err);
 
 /* ---- survey_members.c ---- */
 
 void survey_add_peer(struct survey *survey, const struct peer *peer);
 /* Adds a host unless it is known, and returns the cluster's entry for it. */
-MUST_CHECK enum status survey_add_member(struct survey *survey, struct found_host **host,
-                                         struct error *err);
+enum status survey_add_member(struct survey *survey, struct found_host **host, struct error *err);
 /* Inspects the cluster's hosts and adds those that they report, until no new one appears. */
-MUST_CHECK enum status survey_members(struct survey *survey, struct error *err);
+enum status survey_members(struct survey *survey, struct error *err);
 
 /* ---- survey_peers.c ---- */
 
 /* Logs in to the peers that are not settled, and adds them to the cluster. */
-MUST_CHECK enum status survey_peers(struct survey *survey, struct error *err);
+enum status survey_peers(struct survey *survey, struct error *err);
 /* The SSH destinations that may lead to a peer, modelled on the one that led to `first`. */
 struct texts survey_candidates(struct arena *arena, const struct found_host *first,
                                const struct peer *peer);

@@ -13,8 +13,8 @@ enum steady_when { STEADY_BEFORE, STEADY_AFTER };
  * the method every member must be in its place, too. STATUS_FAILED says what is not as it should
  * be; what cannot be asked is not.
  */
-MUST_CHECK enum status steady_state(struct engine *engine, enum steady_when when,
-                                    int64_t deadline_ns, struct error *err);
+enum status steady_state(struct engine *engine, enum steady_when when, int64_t deadline_ns,
+                         struct error *err);
 
 /* ---- stop_probes.c, stop_queries.c: the scenario's stop conditions ---- */
 void stop_probes_begin(struct engine *engine);
@@ -22,9 +22,9 @@ void stop_probes_end(struct engine *engine);
 /* Part of the preflight: refuses the run if a query cannot be evaluated, or fires already. */
 struct prometheus_request;
 /* Blocks. Fails only when the run is aborted; what Prometheus said is in the request. */
-MUST_CHECK enum status ask_prometheus(struct engine *engine, const struct prometheus_query *query,
-                                      struct prometheus_request *request, struct error *err);
-MUST_CHECK enum status stop_queries_check(struct engine *engine, struct error *err);
+enum status ask_prometheus(struct engine *engine, const struct prometheus_query *query,
+                           struct prometheus_request *request, struct error *err);
+enum status stop_queries_check(struct engine *engine, struct error *err);
 void stop_queries_begin(struct engine *engine);
 void stop_queries_end(struct engine *engine);
 /* `value` is NAN if it is unknown. */

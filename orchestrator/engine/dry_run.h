@@ -46,9 +46,9 @@ struct dry_runner {
  * Makes and removes `options.folder`. A refusal that would meet any scenario is an error. Without
  * `facts`, `ret_run` is not used. The runner starts zeroed, and must be closed before a real run.
  */
-MUST_CHECK enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
-                                      struct engine_options options, const struct facts *facts,
-                                      struct dry_run *ret_run, struct error *err);
+enum status engine_dry_run(struct arena *arena, struct dry_runner *runner,
+                           struct engine_options options, const struct facts *facts,
+                           struct dry_run *ret_run, struct error *err);
 /* Prints each missing need once, with the scenarios that have it, and the base backups. */
 void dry_runner_report(const struct dry_runner *runner);
 /* Returns whether a signal has asked for an end. */

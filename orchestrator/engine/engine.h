@@ -53,20 +53,20 @@ struct engine_result {
  * STATUS other than OK only when the run could not even be recorded. All else is in the run
  * directory and in the exit code.
  */
-MUST_CHECK enum status engine_run(const struct engine_options *options,
-                                  struct engine_result *ret_result, struct error *err);
+enum status engine_run(const struct engine_options *options, struct engine_result *ret_result,
+                       struct error *err);
 /*
  * The end of a run whose orchestrator died: options.topology and options.folder are those of that
  * run. STATUS_REFUSED when it has an end, or when the topology is another one.
  */
-MUST_CHECK enum status engine_resume(const struct engine_options *options,
-                                     struct engine_result *ret_result, struct error *err);
+enum status engine_resume(const struct engine_options *options, struct engine_result *ret_result,
+                          struct error *err);
 /* About how long a run takes if every step lasts as long as it may. */
 int64_t engine_expected_ms(const struct scenario *scenario);
 struct record;
 /* STATUS_REFUSED if the recorded run used a node that the topology lacks. */
-MUST_CHECK enum status engine_check_topology(const struct topology *topology,
-                                             const struct record *record, struct error *err);
+enum status engine_check_topology(const struct topology *topology, const struct record *record,
+                                  struct error *err);
 /* From now on the signals that end a run wait, for the next run or for engine_take_signals(). */
 void engine_block_signals(void);
 /* Whether one was waiting. */

@@ -82,9 +82,9 @@ struct engine {
 /* ---- engine.c ---- */
 struct engine *engine_new(const struct engine_options *options);
 void engine_free(struct engine *engine);
-MUST_CHECK enum status engine_preflight(struct engine *engine, struct error *err);
+enum status engine_preflight(struct engine *engine, struct error *err);
 /* Dials every node, heeds signals; STATUS_OK when all of them answer. */
-MUST_CHECK enum status engine_connect(struct engine *engine, struct error *err);
+enum status engine_connect(struct engine *engine, struct error *err);
 void engine_outcome(struct engine *engine, enum run_outcome outcome, const struct error *reason);
 /* From a callback: ends the run as aborted. The first reason counts. */
 void engine_abort(struct engine *engine, const struct error *reason);
@@ -113,8 +113,8 @@ void engine_allow_interrupt(struct engine *engine,
 /* A step or a full disk ends the method; the first reason counts. */
 void engine_fail(struct engine *engine, const struct error *reason);
 /* Asked fresh, journaled as `member` events. */
-MUST_CHECK enum status engine_members(struct engine *engine, struct arena *arena,
-                                      struct ha_state *ret_state, struct error *err);
+enum status engine_members(struct engine *engine, struct arena *arena, struct ha_state *ret_state,
+                           struct error *err);
 void engine_journal_members(struct engine *engine, const struct ha_state *state, bool all);
 
 /* ---- end.c ---- */
@@ -135,22 +135,22 @@ int engine_report(const struct engine *engine); /* exit code, from the files alo
 
 /* ---- fit.c ---- */
 /* Needs no connection: refuses what the topology or its HA driver cannot do or recover from. */
-MUST_CHECK enum status fit_topology(struct engine *engine, struct error *err);
+enum status fit_topology(struct engine *engine, struct error *err);
 /* After the preflight: resolves the limits, and refuses what the nodes' policies then forbid. */
-MUST_CHECK enum status fit_settings(struct engine *engine, struct error *err);
+enum status fit_settings(struct engine *engine, struct error *err);
 
 /* ---- method.c ---- */
 int64_t method_planned_ms(const struct scenario *scenario);
 /* The longest that a run may take until its recovery, for faults that last as long. */
 int64_t method_longest_ms(const struct engine *engine);
 size_t method_faults_injected(const struct engine *engine);
-MUST_CHECK enum status method_run(struct engine *engine, struct error *err);
+enum status method_run(struct engine *engine, struct error *err);
 void steps_advance(struct engine *engine); /* schedule what has become due */
 void steps_ha_event(struct engine *engine, enum event_kind event); /* starts those with `or-at` */
 
 /* ---- recovery.c ---- */
 struct recovery_run *recovery_new(struct arena *arena, size_t nodes);
-MUST_CHECK enum status recovery_run(struct engine *engine, struct error *err);
+enum status recovery_run(struct engine *engine, struct error *err);
 /* How long the workload goes on after the cluster has recovered. */
 int64_t recovery_load_ms(const struct scenario *scenario);
 const struct injector *engine_injector(struct engine *engine);
@@ -161,8 +161,8 @@ void recovery_reach_nodes(struct engine *engine); /* powered on where they are s
 
 /* ---- collect.c ---- */
 /* Copies a file of a node's spool into a subdirectory of the run directory. */
-MUST_CHECK enum status collect_file(struct engine *engine, const char *node, const char *name,
-                                    const char *folder, struct error *err);
+enum status collect_file(struct engine *engine, const char *node, const char *name,
+                         const char *folder, struct error *err);
 /* The same for all files with this suffix. Each that fails gets an event of the kind `missing`. */
 void collect_files(struct engine *engine, const char *node, const char *suffix, const char *folder,
                    enum event_kind missing);
@@ -172,7 +172,7 @@ const struct ha_member *collect_primary(struct engine *engine);
 bool collect_rows(struct engine *engine, const struct ha_member *member);
 
 /* ---- preflight.c ---- */
-MUST_CHECK enum status preflight_run(struct engine *engine, struct error *err);
+enum status preflight_run(struct engine *engine, struct error *err);
 /* Findings for the journal. `node` and `hint` may be NULL. */
 void preflight_warn(struct engine *engine, const char *finding, const char *node, const char *text,
                     const char *hint);
@@ -183,7 +183,7 @@ void preflight_refuse(struct engine *engine, const char *finding, const char *no
                       const char *hint, const char *format, ...) PRINTF_LIKE(5, 6);
 void preflight_journal_settings(struct engine *engine); /* of the HA manager */
 /* STATUS_REFUSED with the first refusal, if there has been one. */
-MUST_CHECK enum status preflight_outcome(const struct engine *engine, struct error *err);
+enum status preflight_outcome(const struct engine *engine, struct error *err);
 /* For owners_ask(); `argument` is the engine. An optional step only causes a warning. */
 void preflight_not_permitted(void *argument, const struct owner_refusal *refusal);
 /* The HA driver and the steady state ask for no synchronous standby. The checks still do. */

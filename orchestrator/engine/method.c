@@ -221,9 +221,8 @@ static bool return_pending(const struct engine *engine)
     return false;
 }
 
-static bool never(const struct engine *engine)
+static bool never(const struct engine *)
 {
-    (void) engine;
     return false;
 }
 

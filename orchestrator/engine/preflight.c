@@ -27,7 +27,7 @@
 
 enum { LOCAL_MIB_MIN = 64 }; /* under the run directory */
 
-#define MIB INT64_C(1048576)
+static constexpr int64_t MIB = 1048576;
 
 static const char no_room[] = "run-directory";
 

@@ -45,13 +45,12 @@ struct exploration {
 };
 
 /* An error means that nothing was done. All else is in `self`. */
-MUST_CHECK enum status exploration_run(const struct exploration_options *options,
-                                       struct exploration *self, struct error *err);
+enum status exploration_run(const struct exploration_options *options, struct exploration *self,
+                            struct error *err);
 /* Writes a schedule as a scenario in the exploration's directory. */
-MUST_CHECK enum status exploration_write(const struct exploration *self,
-                                         const struct schedule *schedule, const char *file,
-                                         const char *title, const char *description,
-                                         struct error *err);
+enum status exploration_write(const struct exploration *self, const struct schedule *schedule,
+                              const char *file, const char *title, const char *description,
+                              struct error *err);
 const char *exploration_path(const struct exploration *self, const char *file);
 /* These set `ending` and return false. After a run, to give up means that the cluster is not
  * restored. */

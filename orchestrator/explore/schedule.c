@@ -2,6 +2,7 @@
 #include "orchestrator/explore/schedule.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -96,7 +97,7 @@ static const char *nodes_text(struct arena *arena, const struct target *target)
         return arena_printf(arena, "%s %" PRId64,
                             target_has_role(target, "dcs") ? "DCS member" : target->role,
                             target->nth);
-    for (size_t i = 0; i < sizeof plurals / sizeof plurals[0]; i++)
+    for (size_t i = 0; i < countof(plurals); i++)
         if (target_has_role(target, plurals[i][0]))
             return plurals[i][1];
     return "the clients";
@@ -135,7 +136,7 @@ const char *const *schedule_checks(struct arena *arena, const struct topology *t
                {"single-writer", true},
                {"change-stream", !beyond_quorum && topology->consumers.slots != NULL},
                {"reads", !beyond_quorum && topology->consumers.has_staleness}};
-    enum { COUNT = sizeof all / sizeof all[0] };
+    enum { COUNT = countof(all) };
     const char **names = arena_array(arena, COUNT + 1, sizeof *names);
 
     for (size_t i = 0, count = 0; i < COUNT; i++)

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_GAMEDAY_LINE_INPUT_H
 #define ORDEAL_ORCHESTRATOR_GAMEDAY_LINE_INPUT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { LINE_INPUT_BYTES = 4000 }; /* a longer line is cut off */

@@ -15,8 +15,7 @@ struct live_page {
 };
 
 /* The child inherits every descriptor, so start it before the journal and the connections. */
-MUST_CHECK enum status live_page_start(struct live_page *page, const char *folder,
-                                       struct error *err);
+enum status live_page_start(struct live_page *page, const char *folder, struct error *err);
 /* Never waits. False when the child is gone. */
 bool live_page_refresh(struct live_page *page);
 /* Before the final report is written. */

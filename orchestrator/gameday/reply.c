@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/gameday/reply.h"
 
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <strings.h>
 
@@ -36,7 +36,7 @@ struct reply reply_parse(char *line)
     const char *rest = text + length + strspn(text + length, ":!");
 
     rest += strspn(rest, " ");
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; i < countof(words); i++)
         if (length >= words[i].shortest && strncasecmp(text, words[i].word, length) == 0 &&
             (words[i].takes_text || rest[0] == '\0'))
             return (struct reply){words[i].kind, rest};

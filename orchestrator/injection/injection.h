@@ -94,18 +94,17 @@ void injection_reconnected(struct injection *injection);
 void injection_notified(struct injection *injection, const struct fault_undone_reply *undone);
 
 /* Waits while it is in that state. Each request has a deadline, so INT64_MAX is safe. */
-MUST_CHECK enum status injection_await(const struct injection *injection,
-                                       enum injection_state state, int64_t deadline_ns,
-                                       struct error *err);
+enum status injection_await(const struct injection *injection, enum injection_state state,
+                            int64_t deadline_ns, struct error *err);
 /* Blocks. Afterward it is not REBOOTING: a node that has not reported counts as an error. */
 void injection_end_reboot(struct injection *injection);
 /*
  * After injection_undo(). If the agent was away, waits for its boot and asks once more. An error
  * means that the fault may still be active.
  */
-MUST_CHECK enum status injection_await_undo(struct injection *injection, struct error *err);
+enum status injection_await_undo(struct injection *injection, struct error *err);
 /* Both, and again every second until the deadline, for an undo that waits for a rebuild. */
-MUST_CHECK enum status injection_undo_until(struct injection *injection, int64_t deadline_ns,
-                                            struct error *err);
+enum status injection_undo_until(struct injection *injection, int64_t deadline_ns,
+                                 struct error *err);
 
 #endif

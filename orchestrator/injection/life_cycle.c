@@ -2,6 +2,7 @@
 #include "orchestrator/injection/life_cycle.h"
 
 #include <assert.h>
+#include <stdcountof.h>
 #include <stddef.h>
 
 /* In this state, on that event, an injection goes to the next state. */
@@ -62,7 +63,7 @@ static const struct transition {
 
 static const struct transition *find(enum injection_state state, enum injection_event event)
 {
-    for (size_t i = 0; i < sizeof transitions / sizeof transitions[0]; i++)
+    for (size_t i = 0; i < countof(transitions); i++)
         if (transitions[i].state == state && transitions[i].event == event)
             return &transitions[i];
     return NULL;

@@ -3,8 +3,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_INJECTION_LIFE_CYCLE_H
 #define ORDEAL_ORCHESTRATOR_INJECTION_LIFE_CYCLE_H
 
-#include <stdbool.h>
-
 enum injection_state {
     /* Nothing was sent. */
     INJECTION_ASKING, /* whether the node may and can do it */

@@ -12,7 +12,7 @@ struct found_manager *patroni_read_facts(struct arena *arena, const json_t *desc
  * Edits the list postgresql.pg_hba, which it never creates. Fails unless the result parses to the
  * same document with only that list changed.
  */
-MUST_CHECK enum status patroni_edit_hba(struct arena *arena, const char *text, const json_t *rules,
-                                        const char **ret_text, struct error *err);
+enum status patroni_edit_hba(struct arena *arena, const char *text, const json_t *rules,
+                             const char **ret_text, struct error *err);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The REST API and the DCS in a member's configuration. */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,7 +79,7 @@ static void read_dcs(struct arena *arena, struct found_manager *patroni, const j
     static const char *const keys[] = {"hosts", "host",      "url",
                                        "proxy", "self_addr", "partner_addrs"};
 
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+    for (size_t i = 0; i < countof(keys); i++) {
         const json_t *value = json_object_get(section, keys[i]);
 
         add_dcs_hosts(arena, &patroni->dcs_hosts, json_string_value(value));
@@ -108,7 +109,7 @@ static void read_dcs_api(struct arena *arena, struct found_manager *patroni, con
         api->port = json_number(section, "port", 0);
     if (api->port == 0)
         api->port = usual_port(patroni->dcs_kind);
-    for (size_t i = 0; i < sizeof schemes / sizeof schemes[0]; i++)
+    for (size_t i = 0; i < countof(schemes); i++)
         api->tls |= strncmp(json_text(section, schemes[i], ""), "https", 5) == 0;
     api->ca = json_text(section, "cacert", "");
     api->certificate = json_text(section, "cert", "");
@@ -127,7 +128,7 @@ struct found_manager *patroni_read_facts(struct arena *arena, const json_t *desc
     patroni->name = json_text(config, "name", "");
     patroni->version = json_text(description, "version", "");
     read_api(patroni, config);
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && patroni->dcs_kind == NULL; i++)
+    for (size_t i = 0; i < countof(kinds) && patroni->dcs_kind == NULL; i++)
         if (json_object_get(config, kinds[i]) != NULL) {
             patroni->dcs_kind = kinds[i];
             read_dcs(arena, patroni, json_object_get(config, kinds[i]));

@@ -12,10 +12,10 @@
 #define ARCHIVE_REPORT_SCHEMA "ordeal/archive-1"
 
 /* `folder` is that of the runs. Without a report there, `ret_report` stays zeroed. */
-MUST_CHECK enum status archive_report_load(struct arena *arena, const char *folder,
-                                           struct archive_report *ret_report, struct error *err);
-MUST_CHECK enum status archive_report_save(const char *folder, const struct archive_report *report,
-                                           struct error *err);
+enum status archive_report_load(struct arena *arena, const char *folder,
+                                struct archive_report *ret_report, struct error *err);
+enum status archive_report_save(const char *folder, const struct archive_report *report,
+                                struct error *err);
 
 /* A zeroed report is that of a cluster without an archive, and says nothing. */
 

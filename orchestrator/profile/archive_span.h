@@ -24,17 +24,16 @@ void archive_span_recall(struct archive_span *span, const char *run_folder);
  */
 
 /* After a run. */
-MUST_CHECK enum status archive_span_add(struct archive_span *span,
-                                        const struct engine_options *options,
-                                        const char *run_folder, struct error *err);
+enum status archive_span_add(struct archive_span *span, const struct engine_options *options,
+                             const char *run_folder, struct error *err);
 /*
  * Before the run of `options`: fills gaps after a failover, while pg_wal is not yet recycled, and
  * before a restore, which would otherwise fail for the gap of an earlier run.
  */
-MUST_CHECK enum status archive_span_fill(struct archive_span *span,
-                                         const struct engine_options *options, struct error *err);
+enum status archive_span_fill(struct archive_span *span, const struct engine_options *options,
+                              struct error *err);
 /* After the last run: waits for the archiver, fills what can be filled, and judges the rest. */
-MUST_CHECK enum status archive_span_check(struct archive_span *span,
-                                          const struct engine_options *options, struct error *err);
+enum status archive_span_check(struct archive_span *span, const struct engine_options *options,
+                               struct error *err);
 
 #endif

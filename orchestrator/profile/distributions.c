@@ -27,21 +27,18 @@ static double seconds(struct figure figure)
     return figure.known ? figure.ms / 1000 : (double) NAN;
 }
 
-static double failover_of(const struct part *part, const char *title)
+static double failover_of(const struct part *part, const char *)
 {
-    (void) title;
     return seconds(part->failover);
 }
 
-static double outage_of_part(const struct part *part, const char *title)
+static double outage_of_part(const struct part *part, const char *)
 {
-    (void) title;
     return part->uninterrupted ? (double) NAN : seconds(part->outage);
 }
 
-static double recovery_of(const struct part *part, const char *title)
+static double recovery_of(const struct part *part, const char *)
 {
-    (void) title;
     return seconds(part->recovery);
 }
 

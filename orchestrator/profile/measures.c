@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/profile/measures.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -62,7 +63,7 @@ static void add_service(struct arena *arena, const char *prefix, const struct se
         {"commit-p50", "ms", false, in_ms(service->p50_ns), 0},
         {"commit-p99", "ms", false, service->p99_ns.value / (double) NS_PER_MS, 0}};
 
-    for (size_t i = 0; service->count >= SERVICE_LEAST && i < sizeof items / sizeof items[0]; i++) {
+    for (size_t i = 0; service->count >= SERVICE_LEAST && i < countof(items); i++) {
         struct measure measure = items[i];
         measure.name = arena_printf(arena, "%s%s", prefix, measure.name);
         add(arena, measures, measure);

@@ -7,7 +7,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_MEASURES_H
 #define ORDEAL_ORCHESTRATOR_MEASURES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/arena.h"

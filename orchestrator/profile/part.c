@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/profile/part.h"
 
+#include <stdcountof.h>
+
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
@@ -15,7 +17,7 @@ int part_rank(int exit_code)
     static const int order[] = {EXIT_PASS,    EXIT_INCONCLUSIVE, EXIT_REFUSED,
                                 EXIT_ABORTED, EXIT_FAIL,         EXIT_NOT_RECOVERED};
 
-    for (int i = 0; i < (int) (sizeof order / sizeof order[0]); i++)
+    for (int i = 0; i < (int) countof(order); i++)
         if (order[i] == exit_code)
             return i;
     return 100;

@@ -11,7 +11,6 @@
 #define ORDEAL_ORCHESTRATOR_PART_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"
@@ -105,9 +104,8 @@ const char *part_damage(struct arena *arena, const struct part *parts, size_t co
  * Do a run into `folder`, which it makes. options->folder is not used, and nothing goes to stdout.
  * How it ended is in `part`, also where the run could not be recorded.
  */
-MUST_CHECK enum status part_run(struct arena *arena, const struct engine_options *options,
-                                const char *folder, struct part *part,
-                                struct engine_result *ret_result, struct error *err);
+enum status part_run(struct arena *arena, const struct engine_options *options, const char *folder,
+                     struct part *part, struct engine_result *ret_result, struct error *err);
 /* Copies what `part` keeps of a result into the arena. */
 void part_take(struct arena *arena, struct part *part, const struct result *result);
 /* Makes it a scenario that was not done. With `strict` that is inconclusive. */

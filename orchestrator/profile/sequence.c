@@ -301,7 +301,6 @@ enum status sequence_run(struct sequence *sequence, const struct sequence_option
     struct sequence failed = *sequence;
     failed.exit_code = sequence_exit_code_with(sequence->exit_code, err);
     failed.reason = failed.exit_code == sequence->exit_code ? NULL : err->message;
-    enum status ignored = sequence_write_reports(&failed, NULL);
-    (void) ignored; /* the first error is the one to report */
+    (void) sequence_write_reports(&failed, NULL); /* the first error is the one to report */
     return status;
 }

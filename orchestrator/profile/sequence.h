@@ -50,33 +50,32 @@ const char *sequence_run_folder(const struct sequence *sequence, size_t index);
  * Does the runs from `count` on, until one ends all, and writes the reports of the whole. After an
  * error, too, `count`, `parts` and `exit_code` say what was done.
  */
-MUST_CHECK enum status sequence_run(struct sequence *sequence,
-                                    const struct sequence_options *options, struct error *err);
+enum status sequence_run(struct sequence *sequence, const struct sequence_options *options,
+                         struct error *err);
 /*
  * Does only the preflight of each run, in a temporary directory, and gives each part its verdict,
  * reason and exit code. It ends at a refusal that would meet every scenario.
  */
-MUST_CHECK enum status sequence_dry_run(struct sequence *sequence,
-                                        const struct sequence_options *options, struct error *err);
+enum status sequence_dry_run(struct sequence *sequence, const struct sequence_options *options,
+                             struct error *err);
 /* Does the run `count`, and counts it. */
-MUST_CHECK enum status sequence_run_next(struct sequence *sequence,
-                                         const struct sequence_options *options, struct error *err);
+enum status sequence_run_next(struct sequence *sequence, const struct sequence_options *options,
+                              struct error *err);
 /* After the last run. STATUS_ABORTED after a signal; what it finds is no error. */
-MUST_CHECK enum status sequence_check_archive(struct sequence *sequence,
-                                              const struct sequence_options *options,
-                                              struct error *err);
+enum status sequence_check_archive(struct sequence *sequence,
+                                   const struct sequence_options *options, struct error *err);
 /* Every report of a profile or of repeats is written here, and runs.json unless it was loaded. */
-MUST_CHECK enum status sequence_write_reports(const struct sequence *sequence, struct error *err);
+enum status sequence_write_reports(const struct sequence *sequence, struct error *err);
 /* Writes runs.json. */
-MUST_CHECK enum status sequence_record(const struct sequence *sequence, struct error *err);
+enum status sequence_record(const struct sequence *sequence, struct error *err);
 
 /* Whether a directory is that of a profile or of repeats. */
 bool sequence_is_in(const char *folder);
 /* The directory of the last run that began in it; NULL if there is none, or it is itself a run. */
 const char *sequence_last_run(struct arena *arena, const char *folder);
 /* Evaluates every run again. `rewrite`: and writes its reports. */
-MUST_CHECK enum status sequence_load(struct arena *arena, const char *folder, bool rewrite,
-                                     struct sequence *ret_sequence, struct error *err);
+enum status sequence_load(struct arena *arena, const char *folder, bool rewrite,
+                          struct sequence *ret_sequence, struct error *err);
 
 /* The exit code that follows from the runs that are done, and from the archive. */
 int sequence_worst(const struct sequence *sequence);

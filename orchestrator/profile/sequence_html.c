@@ -4,7 +4,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/base/path.h"
 #include "orchestrator/base/exit_code.h"
 #include "orchestrator/profile/distributions.h"
@@ -12,7 +11,9 @@
 #include "orchestrator/profile/small_timeline.h"
 #include "orchestrator/reports/html/sections.h"
 
-EMBED_TEXT(sequence_css, "orchestrator/profile/sequence.css");
+static const char sequence_css[] = {
+#embed "sequence.css"
+    , 0};
 
 enum { MOST_ROWS = 2000, MOST_DETAILS = 100, MOST_FAULTS = 20 }; /* details: of passes; of others */
 

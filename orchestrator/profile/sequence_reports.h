@@ -16,7 +16,7 @@ extern const struct sequence_format sequence_text, sequence_json, sequence_junit
 
 /* Ends with NULL. */
 const struct sequence_format *const *sequence_formats(void);
-MUST_CHECK enum status sequence_print(const struct sequence *sequence,
-                                      const struct sequence_format *format, struct error *err);
+enum status sequence_print(const struct sequence *sequence, const struct sequence_format *format,
+                           struct error *err);
 
 #endif

@@ -244,10 +244,8 @@ void progress_next_is(struct progress *progress, enum event_level level)
     progress->most = level;
 }
 
-static void ignore_problem(void *argument, enum schema_problem problem, const char *key,
-                           const char *text)
+static void ignore_problem(void *, enum schema_problem, const char *, const char *)
 {
-    (void) argument, (void) problem, (void) key, (void) text;
 }
 
 /* The journal reports an invalid event. What can be read of it is still shown. */

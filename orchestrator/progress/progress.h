@@ -9,7 +9,6 @@
 #define ORDEAL_ORCHESTRATOR_PROGRESS_PROGRESS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "orchestrator/progress/event_line.h"

@@ -21,8 +21,8 @@ struct active_alerts {
 };
 
 const char *active_alerts_query(struct arena *arena, const char *selector);
-MUST_CHECK enum status active_alerts_read(struct arena *arena, const json_t *data,
-                                          struct active_alerts *ret_alerts, struct error *err);
+enum status active_alerts_read(struct arena *arena, const json_t *data,
+                               struct active_alerts *ret_alerts, struct error *err);
 /* `data` is that of a request for the rule; "" stands for any. */
 bool active_alerts_have_rule(const json_t *data, const char *name);
 

@@ -4,7 +4,6 @@
 #define ORDEAL_ORCHESTRATOR_PROMETHEUS_ANSWER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/base/error.h"
@@ -15,11 +14,10 @@ struct prometheus_answer {
 };
 
 /* STATUS_INVALID when the query is at fault; the message has Prometheus's own. */
-MUST_CHECK enum status prometheus_answer_read(long http_status, const char *body, size_t length,
-                                              struct prometheus_answer *ret_answer,
-                                              struct error *err);
+enum status prometheus_answer_read(long http_status, const char *body, size_t length,
+                                   struct prometheus_answer *ret_answer, struct error *err);
 /* The member `data` of any complete response, as a new reference. */
-MUST_CHECK enum status prometheus_data_read(long http_status, const char *body, size_t length,
-                                            json_t **ret_data, struct error *err);
+enum status prometheus_data_read(long http_status, const char *body, size_t length,
+                                 json_t **ret_data, struct error *err);
 
 #endif

@@ -2,7 +2,6 @@
 #include "orchestrator/prometheus/metrics.h"
 
 #include <ctype.h>
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

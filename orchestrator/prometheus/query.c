@@ -11,10 +11,7 @@ enum { INTERVAL_MS = 1000, NO_ANSWER_FOR_MS = 15000, MINUTE_MS = 60000, HOUR_MS 
 enum { QUERY_BYTES_MAX = 2000 }; /* three times as many in a URL, of which proxies take 8 KiB */
 
 #define KEY(key, kind, member, ...)                                                                \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct prometheus_query, member),            \
-        __VA_ARGS__                                                                                \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct prometheus_query, member), __VA_ARGS__}
 
 const struct yaml_field prometheus_query_fields[] = {
     PROMETHEUS_SERVER_FIELDS(KEY),

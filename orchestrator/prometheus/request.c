@@ -103,11 +103,10 @@ static void finish(struct prometheus_request *request, enum status status)
         request->done(request->argument);
 }
 
-static void on_helper_ended(void *argument, short events)
+static void on_helper_ended(void *argument, short)
 {
     struct prometheus_request *request = argument;
 
-    (void) events;
     finish(request, read_output(request, &request->error));
 }
 

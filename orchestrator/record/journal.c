@@ -213,10 +213,8 @@ static void write_lines(struct journal *journal, int fd, const char *what, struc
         error_detail(&journal->failure, "the reserved space was not enough: lines may be missing");
 }
 
-static void report_mismatch(void *name, enum schema_problem problem, const char *key,
-                            const char *text)
+static void report_mismatch(void *name, enum schema_problem, const char *key, const char *text)
 {
-    (void) problem;
     fprintf(stderr, "ordeal: internal error: journal event %s: \"%s\" %s\n", (const char *) name,
             key, text);
 }
@@ -395,13 +393,12 @@ static void call_waiters(struct journal *journal)
 
 static void begin_syncing(struct journal *journal);
 
-static void on_synced(void *argument, short events)
+static void on_synced(void *argument, short)
 {
     struct journal *journal = argument;
     struct error error = {0};
     int wait = 0;
 
-    (void) events;
     loop_remove(journal->loop, journal->watching);
     if (process_reap(&journal->syncing, clock_boot_ns(), &wait, &error) != STATUS_OK) {
         fail_syncing(journal, &error);

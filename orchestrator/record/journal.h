@@ -8,7 +8,6 @@
 #define ORDEAL_ORCHESTRATOR_JOURNAL_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/error.h"
@@ -21,15 +20,12 @@ struct journal;
 typedef void journal_synced(void *argument, const struct error *error);
 
 /* `watch` is told of every event after it is written (the live view); may be NULL. */
-MUST_CHECK enum status journal_open(const char *folder,
-                                    void (*watch)(void *argument, const json_t *event),
-                                    void *argument, struct journal **ret_journal,
-                                    struct error *err);
+enum status journal_open(const char *folder, void (*watch)(void *argument, const json_t *event),
+                         void *argument, struct journal **ret_journal, struct error *err);
 /* Goes on with the journal of a run that died; `sequence` is that of its last event. */
-MUST_CHECK enum status journal_reopen(const char *folder, int64_t sequence,
-                                      void (*watch)(void *argument, const json_t *event),
-                                      void *argument, struct journal **ret_journal,
-                                      struct error *err);
+enum status journal_reopen(const char *folder, int64_t sequence,
+                           void (*watch)(void *argument, const json_t *event), void *argument,
+                           struct journal **ret_journal, struct error *err);
 /* Before the loop is freed: no callback of journal_sync() runs after this. */
 void journal_leave_loop(struct journal *journal);
 /* NULL is allowed; makes the files durable. */
@@ -50,9 +46,8 @@ struct run_error journal_error(const struct error *error);
  * Replaces one member of the first event, by renaming a new file over the journal. Only before the
  * first journal_sync(): for what run.start has to say and the preflight finds out.
  */
-MUST_CHECK enum status journal_amend_start(struct journal *journal, const char *folder,
-                                           const char *member, const json_t *value,
-                                           struct error *err);
+enum status journal_amend_start(struct journal *journal, const char *folder, const char *member,
+                                const json_t *value, struct error *err);
 void journal_note(struct journal *journal, const char *format, ...) PRINTF_LIKE(2, 3);
 /* A warning for the report. */
 void journal_warn(struct journal *journal, const char *format, ...) PRINTF_LIKE(2, 3);
@@ -66,6 +61,6 @@ void journal_schedule(struct journal *journal, int64_t offset_ms, const char *st
  */
 void journal_sync(struct journal *journal, struct loop *loop, journal_synced *done, void *argument);
 /* STATUS_OK while every line was written. */
-MUST_CHECK enum status journal_failure(const struct journal *journal, struct error *err);
+enum status journal_failure(const struct journal *journal, struct error *err);
 
 #endif

@@ -38,10 +38,10 @@ const struct event_action_undone *owed_undo_outcome(const struct owed_undo *undo
 bool owed_undo_is_open(const struct owed_undo *undo, const struct record *record);
 
 /* Those in the state directory, newest first. */
-MUST_CHECK enum status owed_undos_list(struct arena *arena, const char *cluster,
-                                       struct owed_undos *ret_undos, struct error *err);
-MUST_CHECK enum status owed_undo_settle(const struct owed_undo *undo, struct error *err);
+enum status owed_undos_list(struct arena *arena, const char *cluster, struct owed_undos *ret_undos,
+                            struct error *err);
+enum status owed_undo_settle(const struct owed_undo *undo, struct error *err);
 /* Copies a run's open undos to the state directory. An unfinished run learns of settled ones. */
-MUST_CHECK enum status owed_undos_reconcile(const struct record *record, struct error *err);
+enum status owed_undos_reconcile(const struct record *record, struct error *err);
 
 #endif

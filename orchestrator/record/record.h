@@ -103,22 +103,21 @@ struct record {
     for (const struct event *each = &(record)->start->head; each != NULL; each = each->next)
 
 /* An error only when the journal cannot be read, or does not begin with a run of this version. */
-MUST_CHECK enum status record_load(struct arena *arena, const char *folder,
-                                   struct record **ret_record, struct error *err);
+enum status record_load(struct arena *arena, const char *folder, struct record **ret_record,
+                        struct error *err);
 /* Only the journal, of a run that may still be going on. Nothing needs to be closed. */
-MUST_CHECK enum status record_load_journal(struct arena *arena, const char *folder,
-                                           struct record **ret_record, struct error *err);
+enum status record_load_journal(struct arena *arena, const char *folder, struct record **ret_record,
+                                struct error *err);
 void record_close(struct record *record); /* closes the ledgers; the arena owns the rest */
 /* STATUS_REFUSED, with the first defect, unless the whole journal could be read. */
-MUST_CHECK enum status record_require_intact(const struct record *record, struct error *err);
+enum status record_require_intact(const struct record *record, struct error *err);
 void record_defect(struct record *record, const char *format, ...) PRINTF_LIKE(2, 3);
 /*
  * A timestamp of a node's boot clock (NULL: the orchestrator's) on the client node's clock, and
  * the error of that. STATUS_NOT_FOUND when a clock was never measured.
  */
-MUST_CHECK enum status record_client_ns(const struct record *record, const char *node, int64_t ns,
-                                        int64_t *ret_client_ns, int64_t *ret_error_ns,
-                                        struct error *err);
+enum status record_client_ns(const struct record *record, const char *node, int64_t ns,
+                             int64_t *ret_client_ns, int64_t *ret_error_ns, struct error *err);
 /*
  * Reads the file of the consumer or of a reader (ledger_consumers.h) once, in constant memory.
  * Returns why it is incomplete, or NULL; the records that were visited hold in either case.

@@ -18,12 +18,10 @@ struct reading {
 
 /* --- one event -------------------------------------------------------------------------------- */
 
-static void on_problem(void *argument, enum schema_problem problem, const char *key,
-                       const char *text)
+static void on_problem(void *argument, enum schema_problem, const char *key, const char *text)
 {
     struct reading *reading = argument;
 
-    (void) problem;
     record_defect(reading->record, "journal.ndjson line %zu, %s: \"%.60s\" %s", reading->line,
                   reading->name, key, text);
     /* an unknown key there may be a misspelled optional one, which changes what is expected */

@@ -6,6 +6,7 @@
  */
 #include <assert.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -27,7 +28,7 @@ static const struct schema *schema_of(const struct record_stream *stream)
                  {"volumes", volumes_sample_schema}, {"nvme", nvme_sample_schema},
                  {"logins", login_sample_schema},    {"replication", login_sample_schema}};
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++)
+    for (size_t i = 0; i < countof(kinds); i++)
         if (strcmp(kinds[i].name, stream->name) == 0)
             return kinds[i].schema();
     return NULL;

@@ -27,15 +27,14 @@ struct replay {
 
 void replay_done(struct replay *replay);
 /* STATUS_REFUSED names what is not there any more. */
-MUST_CHECK enum status replay_check(struct replay *replay, struct error *err);
+enum status replay_check(struct replay *replay, struct error *err);
 /*
  * STATUS_REFUSED when a role is on another node than when the run began. With `follow` the primary
  * of today takes the place of the primary of then, and the other way round.
  */
-MUST_CHECK enum status replay_place(struct replay *replay, const struct ha_state *state,
-                                    bool follow, struct error *err);
-MUST_CHECK enum status replay_write(const struct replay *replay, const char *path,
-                                    struct error *err);
+enum status replay_place(struct replay *replay, const struct ha_state *state, bool follow,
+                         struct error *err);
+enum status replay_write(const struct replay *replay, const char *path, struct error *err);
 /* The recorded text of --set, or NULL, in the syntax of this version. */
 const char *replay_settings(struct arena *arena, const char *recorded);
 /* After it was read back: what of the scenario did not survive becomes a difference. */
@@ -46,7 +45,7 @@ json_t *replay_json(const struct replay *replay);
  * Do the two schedules agree, line by line, with the nodes of then as they are named now? The first
  * line that does not goes to `difference`.
  */
-MUST_CHECK enum status replay_compare(const struct replay *replay, const char *folder,
-                                      bool *ret_same, struct buffer *difference, struct error *err);
+enum status replay_compare(const struct replay *replay, const char *folder, bool *ret_same,
+                           struct buffer *difference, struct error *err);
 
 #endif

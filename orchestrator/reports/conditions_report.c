@@ -2,6 +2,7 @@
 #include "orchestrator/reports/conditions_report.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -17,7 +18,7 @@ static const char *bytes_text(struct arena *arena, struct opt_int bytes)
 
     if (!bytes.known)
         return "unknown";
-    for (; value >= 1024 && unit + 1 < sizeof units / sizeof units[0]; unit++)
+    for (; value >= 1024 && unit + 1 < countof(units); unit++)
         value /= 1024;
     return arena_printf(arena, "%.*f %s", unit > 0 && value < 10, value, units[unit]);
 }

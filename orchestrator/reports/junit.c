@@ -175,17 +175,14 @@ enum status junit_write(const char *folder, const char *name, const struct junit
 void junit_write_unfinished(const char *folder, const char *name, const char *message)
 {
     struct junit_case verdict = {.name = "verdict", .type = "unfinished", .message = message};
-    enum status ignored =
-        junit_write(folder, name, &(struct junit_suite){name, 1, &verdict}, 1, NULL);
-
-    (void) ignored; /* the caller reports a directory that cannot be written */
+    /* The caller reports a directory that cannot be written. */
+    (void) junit_write(folder, name, &(struct junit_suite){name, 1, &verdict}, 1, NULL);
 }
 
-static void render(const struct result *result, bool color, struct buffer *out)
+static void render(const struct result *result, bool, struct buffer *out)
 {
     struct junit_suite suite = junit_of_result(result->arena, result);
 
-    (void) color;
     junit_render(out, suite.name, &suite, 1);
 }
 

@@ -33,9 +33,8 @@ struct junit_suite junit_skipped(struct arena *arena, const char *name, const ch
 void junit_render(struct buffer *out, const char *name, const struct junit_suite *suites,
                   size_t count);
 /* Writes FOLDER/junit.xml. */
-MUST_CHECK enum status junit_write(const char *folder, const char *name,
-                                   const struct junit_suite *suites, size_t count,
-                                   struct error *err);
+enum status junit_write(const char *folder, const char *name, const struct junit_suite *suites,
+                        size_t count, struct error *err);
 /* An error in place of a result: a run that is killed, or cannot be reported, must not look green.
  */
 void junit_write_unfinished(const char *folder, const char *name, const char *message);

@@ -5,7 +5,7 @@
 
 #include "lib/base/buffer.h"
 
-#define CELLS(...) ((const char *const[]){__VA_ARGS__, NULL})
+#define CELLS(...) ((const char *const[]) {__VA_ARGS__, NULL})
 
 /* The first heading, and the reason below it. */
 void markdown_verdict(struct buffer *out, const char *verdict, const char *title,

@@ -20,16 +20,16 @@ extern const struct report_format report_summary, report_full, report_json, repo
 /* Ends with NULL. */
 const struct report_format *const *report_formats(void);
 /* Writes every format into the run directory, and prints one (NULL: none) even if that fails. */
-MUST_CHECK enum status report_deliver(const struct result *result,
-                                      const struct report_format *printed, struct error *err);
+enum status report_deliver(const struct result *result, const struct report_format *printed,
+                           struct error *err);
 /* Only prints it. */
-MUST_CHECK enum status report_show(const struct result *result, const struct report_format *format,
-                                   struct error *err);
+enum status report_show(const struct result *result, const struct report_format *format,
+                        struct error *err);
 /* Writes it to standard output. */
-MUST_CHECK enum status report_print(const struct buffer *text, struct error *err);
+enum status report_print(const struct buffer *text, struct error *err);
 /* Replaces a file of that directory. */
-MUST_CHECK enum status report_write_file(const char *folder, const char *name,
-                                         const struct buffer *text, struct error *err);
+enum status report_write_file(const char *folder, const char *name, const struct buffer *text,
+                              struct error *err);
 /* result.json as an object; the caller owns it. */
 json_t *result_json(const struct result *result);
 json_t *stresses_json(const struct result *result); /* that member of it */

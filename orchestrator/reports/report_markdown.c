@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* report.md of a run, for a job's summary or a comment on a merge request. */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/baseline_report.h"
@@ -50,7 +52,7 @@ static void put_checks(const struct text *text)
                                          VERDICT_SKIPPED};
 
     markdown_table(text->out, CELLS("Check", "Verdict", "Value", "Limit", "Details"));
-    for (size_t i = 0; i < sizeof order / sizeof order[0]; i++)
+    for (size_t i = 0; i < countof(order); i++)
         EACH (slot, text->result->checks)
             if (slot->counts && result_check_verdict(text->result, slot) == order[i])
                 put_check(text, slot, order[i]);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* result.json, for programs; docs/result.schema.json describes it. Keys are only ever added. */
 #include <math.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #include "lib/base/owned.h"
@@ -84,7 +85,7 @@ static json_t *failover_json(const struct result *result)
         "dcs_elections"};
     json_t *failover = json_object();
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+    for (size_t i = 0; i < countof(members); i++)
         json_object_set_new(failover, members[i],
                             values_member_json(details_of(result, "failover-time"), members[i]));
     return failover;
@@ -422,18 +423,17 @@ json_t *result_json(const struct result *result)
     };
     json_t *json = json_object();
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+    for (size_t i = 0; i < countof(members); i++)
         json_object_set_new(json, members[i].key, members[i].value);
     baseline_json(result->baseline, json);
     return json;
 }
 
-static void render(const struct result *result, bool color, struct buffer *out)
+static void render(const struct result *result, bool, struct buffer *out)
 {
     OWNED_JSON json_t *json = result_json(result);
     OWNED_MEMORY char *text = json_document(json);
 
-    (void) color;
     if (text == NULL)
         abort(); /* out of memory */
     buffer_puts(out, text);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The summary of a run: verdict, reason and the few figures that matter, on one screen. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -113,7 +114,7 @@ static void render(const struct result *result, bool color, struct buffer *out)
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_BUFFER struct buffer summary = BUFFER(REPORT_BYTES);
 
-    for (size_t i = 0; i < sizeof brevities / sizeof brevities[0]; i++) {
+    for (size_t i = 0; i < countof(brevities); i++) {
         const struct text text = {result, arena, &summary, color, brevities[i].lines, NULL};
 
         buffer_reset(&summary);

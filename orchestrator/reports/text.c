@@ -131,9 +131,9 @@ const char *verdict_word(struct arena *arena, const char *name)
 
 void text_headline(const struct text *text)
 {
-    static const char *const colors[] = {
-        [RUN_PASS] = green,     [RUN_FAIL] = red,       [RUN_INCONCLUSIVE] = yellow,
-        [RUN_ABORTED] = yellow, [RUN_REFUSED] = yellow, [RUN_NOT_RECOVERED] = red};
+    static const char *const colors[] = {[RUN_PASS] = green,          [RUN_FAIL] = red,
+                                         [RUN_INCONCLUSIVE] = yellow, [RUN_ABORTED] = yellow,
+                                         [RUN_REFUSED] = yellow,      [RUN_NOT_RECOVERED] = red};
     const struct result *result = text->result;
     const char *word = verdict_word(text->arena, run_verdict_name(result->verdict));
     const struct text in_full = text_for_cause(text);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/residue/residue.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -204,9 +205,9 @@ json_t *residue_differences(const struct residue_question *asked)
     json_t *found = json_array();
 
     question.before = before;
-    for (class = residue_host_classes; class->name != NULL; class ++)
+    for (class = residue_host_classes; class->name != NULL; class++)
         compare_class(class, item, false, found);
-    for (class = residue_network_classes; class->name != NULL; class ++)
+    for (class = residue_network_classes; class->name != NULL; class++)
         compare_class(class, item, false, found);
     EACH_MANAGER (manager) {
         const struct residue_class config = residue_config_class(arena, manager);
@@ -217,7 +218,7 @@ json_t *residue_differences(const struct residue_question *asked)
         if (why != NULL)
             json_array_append_new(found, unknown(config.name, why));
     }
-    for (class = residue_postgres_classes; class->name != NULL; class ++)
+    for (class = residue_postgres_classes; class->name != NULL; class++)
         compare_class(class, item, class->cluster ? !primary : silent, found);
     return found;
 }
@@ -238,7 +239,7 @@ static bool is_same_difference(const json_t *left, const json_t *right)
 {
     static const char *const members[] = {"class", "change", "key"};
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+    for (size_t i = 0; i < countof(members); i++)
         if (strcmp(json_text(left, members[i], ""), json_text(right, members[i], "")) != 0)
             return false;
     return true;

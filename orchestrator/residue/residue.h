@@ -14,7 +14,6 @@
 #define ORDEAL_ORCHESTRATOR_RESIDUE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 
 #include "lib/base/arena.h"
 #include "topologies/ha/ha.h"

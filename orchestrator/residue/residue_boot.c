@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What a boot changes by itself: the kernel's state, and the names and numbers of disks. */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -45,7 +46,7 @@ bool residue_is_of_boot(const char *class, const struct residue_item *item)
 
     if (!residue_rebooted(item->question))
         return false;
-    for (size_t i = 0; i < sizeof set_up_anew / sizeof set_up_anew[0]; i++)
+    for (size_t i = 0; i < countof(set_up_anew); i++)
         if (strcmp(class, set_up_anew[i]) == 0)
             return true;
     if (strcmp(class, "mounts") == 0)

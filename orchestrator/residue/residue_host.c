@@ -2,6 +2,7 @@
 /* Sections of the fingerprint that are about the host: what counts, in words, and what undoes it.
  */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -20,9 +21,8 @@ static bool process_ours(const struct residue_item *item)
     return strcmp(residue_member(item, "kind"), "orphan") == 0;
 }
 
-static bool always(const struct residue_item *item)
+static bool always(const struct residue_item *)
 {
-    (void) item;
     return true;
 }
 
@@ -314,7 +314,7 @@ static const char *sysctl_partner(const struct residue_item *item)
         {"vm/overcommit_kbytes", "vm/overcommit_ratio"},
     };
 
-    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++)
+    for (size_t i = 0; i < countof(pairs); i++)
         for (size_t j = 0; j < 2; j++)
             if (strcmp(item->key, pairs[i][j]) == 0)
                 return pairs[i][1 - j];

@@ -2,6 +2,7 @@
 /* Sections of the fingerprint that are about PostgreSQL: what counts, in words, and what undoes it.
  */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -328,7 +329,7 @@ static const char *role_remedy(const struct residue_item *item)
 
     if (item->change == RESIDUE_ADDED)
         return residue_psql(item, NULL, arena_printf(item->arena, "DROP ROLE %s", name), NULL);
-    for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++)
+    for (size_t i = 0; i < countof(flags); i++)
         words = arena_printf(item->arena, "%s %s", words,
                              flags[i][json_flag(item->before, flags[i][0], false) ? 1 : 2]);
     return residue_psql(item, NULL,

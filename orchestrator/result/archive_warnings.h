@@ -2,7 +2,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_RESULT_ARCHIVE_WARNINGS_H
 #define ORDEAL_ORCHESTRATOR_RESULT_ARCHIVE_WARNINGS_H
 
-#include <stdbool.h>
 #include <string.h>
 
 /* Begins a warning that no restore may reach the present. Reports show it before the others. */

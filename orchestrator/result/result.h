@@ -135,11 +135,11 @@ struct result {
 };
 
 /* Loads and evaluates a run. The arena owns the result. */
-MUST_CHECK enum status result_evaluate(struct arena *arena, const char *folder,
-                                       struct result **ret_result, struct error *err);
+enum status result_evaluate(struct arena *arena, const char *folder, struct result **ret_result,
+                            struct error *err);
 /* Of a game day that is still running, from its journal alone; see `running`. */
-MUST_CHECK enum status result_so_far(struct arena *arena, const char *folder,
-                                     struct result **ret_result, struct error *err);
+enum status result_so_far(struct arena *arena, const char *folder, struct result **ret_result,
+                          struct error *err);
 /* Replaces the verdict, for what the caller knows and the run directory does not. */
 void result_overrule(struct result *result, enum run_verdict verdict, const char *reason);
 /* NULL for an unknown name. */

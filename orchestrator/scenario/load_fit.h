@@ -4,7 +4,6 @@
 #define ORDEAL_ORCHESTRATOR_SCENARIO_LOAD_FIT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Both change their object, and return whether the server is so slow that they did. */

@@ -84,7 +84,7 @@ const char *owners_halt_text(struct arena *arena, const struct emergency_stop *s
                         stop->reason[0] != '\0' ? ": " : "", stop->reason);
 }
 
-enum status owners_halt_reason(const char *node, const json_t *halted, struct error *err)
+stored_status owners_halt_reason(const char *node, const json_t *halted, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct node_halted_reply *told = REPLY_OF(arena, node_halted, halted);

@@ -22,10 +22,10 @@ void owners_ask(struct arena *arena, struct cluster *cluster, const struct topol
                 void (*refused)(void *argument, const struct owner_refusal *refusal),
                 void *argument);
 /* The first refusal in a reply to node.permits; STATUS_OK: there is none. */
-MUST_CHECK enum status owners_answer(const json_t *result, struct error *err);
+enum status owners_answer(const json_t *result, struct error *err);
 /* "halted by jane@ops1 since 2026-11-30T13:33:19.123Z: disk alarm" */
 const char *owners_halt_text(struct arena *arena, const struct emergency_stop *stop);
 /* Why a run ends on the notification node.halted: STATUS_ABORTED. */
-enum status owners_halt_reason(const char *node, const json_t *halted, struct error *err);
+stored_status owners_halt_reason(const char *node, const json_t *halted, struct error *err);
 
 #endif

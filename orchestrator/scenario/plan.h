@@ -14,8 +14,8 @@ struct plan_span {
 };
 
 /* STATUS_INVALID when steps wait for each other in a circle; the message names one of them. */
-MUST_CHECK enum status plan_spans(struct arena *arena, const struct scenario *scenario,
-                                  struct plan_span **ret_spans, struct error *err);
+enum status plan_spans(struct arena *arena, const struct scenario *scenario,
+                       struct plan_span **ret_spans, struct error *err);
 /* "until a failover, at most 1 min"; `plain` and the duration if there is no more to say. */
 const char *plan_length_text(struct arena *arena, const struct step *step, const char *plain);
 /* What is wrong with the steps taken together goes to `errors`. */
@@ -25,9 +25,9 @@ void plan_check(struct arena *arena, const struct scenario *scenario, struct yam
  * `state` NULL: without a cluster. STATUS_REFUSED when two steps would exclude each other on a
  * node, STATUS_NOT_FOUND when a target is empty.
  */
-MUST_CHECK enum status plan_text(struct arena *arena, const struct scenario *scenario,
-                                 const struct topology *topology, const struct ha_state *state,
-                                 uint64_t seed, struct buffer *text, struct error *err);
+enum status plan_text(struct arena *arena, const struct scenario *scenario,
+                      const struct topology *topology, const struct ha_state *state, uint64_t seed,
+                      struct buffer *text, struct error *err);
 /* Lines below a plan: what the HA manager's settings mean for its steps. */
 void plan_outlook(struct arena *arena, const struct scenario *scenario, const struct ha *ha,
                   const struct ha_state *state, uint64_t seed, struct buffer *text);

@@ -3,6 +3,7 @@
 
 #include <libgen.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <string.h>
 #include <strings.h>
@@ -26,7 +27,7 @@ enum {
     PROFILE_VALUES_MAX = 500000 /* of all its scenarios, which stay in memory */
 };
 
-#define HOUR_MS 3600000
+static constexpr int HOUR_MS = 3600000;
 
 static const char *const scenario_schema = "ordeal/scenario-1";
 static const char *const profile_schema = "ordeal/profile-1";
@@ -558,7 +559,7 @@ static const char *with_ending(struct arena *arena, const char *path)
 {
     static const char *const endings[] = {".yaml", ".yml", ""};
 
-    for (size_t i = 0; i < sizeof endings / sizeof endings[0]; i++) {
+    for (size_t i = 0; i < countof(endings); i++) {
         const char *file = arena_printf(arena, "%s%s", path, endings[i]);
 
         if (is_readable_file(file))

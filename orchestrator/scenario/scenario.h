@@ -8,7 +8,6 @@
 #define ORDEAL_ORCHESTRATOR_SCENARIO_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "faults/fault.h"
@@ -72,10 +71,9 @@ struct scenario_file {
  * `topology` may be NULL: then names of nodes and zones are not checked. Everything wrong is in
  * `errors`, the status is STATUS_INVALID then. JSON values belong to the arena.
  */
-MUST_CHECK enum status scenario_load(struct arena *arena, const char *path,
-                                     const struct topology *topology,
-                                     struct scenario_file *ret_file, struct yaml_errors *errors,
-                                     struct error *err);
+enum status scenario_load(struct arena *arena, const char *path, const struct topology *topology,
+                          struct scenario_file *ret_file, struct yaml_errors *errors,
+                          struct error *err);
 /* The same for a file that is loaded already. */
 void scenario_read(struct arena *arena, const char *path, const struct yaml_node *root,
                    const struct topology *topology, struct yaml_errors *errors,

@@ -3,6 +3,7 @@
  * A recorded scenario as a file again. JSON is YAML in its flow style, so that what is built here
  * as JSON is a scenario file when it is written down.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -137,7 +138,7 @@ json_t *scenario_step_file(const struct run_step *step)
     const struct end_condition *end = end_condition_of(step);
     json_t *file = JSON_FROM(run_step, step);
 
-    for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
+    for (size_t i = 0; i < countof(left_out); i++)
         json_object_del(file, left_out[i]);
     times_file(run_step_schema(), file);
     use_file(json_object_get(file, "wait-for"));
@@ -156,7 +157,7 @@ json_t *scenario_file_json(const json_t *recorded)
     static const char *const left_out[] = {"name", "repeat", "method", "manager-must"};
     json_t *file = json_deep_copy(recorded);
 
-    for (size_t i = 0; i < sizeof left_out / sizeof left_out[0]; i++)
+    for (size_t i = 0; i < countof(left_out); i++)
         json_object_del(file, left_out[i]);
     json_object_set_new(file, "workload", workload_file(json_object_get(recorded, "workload")));
     json_object_set_new(file, "probes", load_probes_file(json_object_get(recorded, "probes")));

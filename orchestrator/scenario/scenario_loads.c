@@ -30,9 +30,7 @@ enum {
 
 #define ALPHANUMERIC "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 #define KEY(owner, key, kind, member, ...)                                                         \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct owner, member), __VA_ARGS__           \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct owner, member), __VA_ARGS__}
 
 struct loads_reading {
     const char *file; /* that has the list */

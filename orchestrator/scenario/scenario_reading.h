@@ -36,14 +36,14 @@ json_t *scenario_read_rate(struct scenario_reading *reading, const struct yaml_n
                            const char *text);
 
 /* The fault's own validation. Sets the step's settle_ms and hold_ms. */
-MUST_CHECK enum status scenario_validate_fault(struct step *step, const struct limits *limits,
-                                               struct error *err);
-MUST_CHECK enum status scenario_resolve_ramp(struct step *step, const struct capacity *capacity,
-                                             struct error *err);
+enum status scenario_validate_fault(struct step *step, const struct limits *limits,
+                                    struct error *err);
+enum status scenario_resolve_ramp(struct step *step, const struct capacity *capacity,
+                                  struct error *err);
 /* Gives the step's relative sizes their values, and validates it. */
-MUST_CHECK enum status scenario_resolve_sizes(struct arena *arena, const struct limits *limits,
-                                              const struct capacity *capacity, struct step *step,
-                                              struct error *err);
+enum status scenario_resolve_sizes(struct arena *arena, const struct limits *limits,
+                                   const struct capacity *capacity, struct step *step,
+                                   struct error *err);
 /* A copy of the loads, or NULL for NULL, without the secrets in their commands. */
 json_t *scenario_loads_redacted(const json_t *loads);
 

@@ -5,6 +5,7 @@
  */
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -20,9 +21,10 @@
 
 enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 
-#define HOLD_MIN_MS 100
-#define HOLD_MAX_MS 86400000
-#define OFFSET_MAX_DAYS 365 /* above the longest method, whose replay has offsets for all steps */
+static constexpr int HOLD_MIN_MS = 100;
+static constexpr int HOLD_MAX_MS = 86400000;
+static constexpr int OFFSET_MAX_DAYS =
+    365; /* above the longest method, whose replay has offsets for all steps */
 
 struct step_fields {
     const char *name, *fault, *action, *power, *at, *after, *with_step, *or_at, *only_if, *until;
@@ -213,7 +215,7 @@ static bool depends_on_size(struct arena *arena, const struct step *step,
 {
     static const double factors[] = {0x1p-10, 0x1p10};
 
-    for (size_t i = 0; step->shares != NULL && i < sizeof factors / sizeof factors[0]; i++) {
+    for (size_t i = 0; step->shares != NULL && i < countof(factors); i++) {
         struct capacity capacity = capacity_assumed;
         struct step resized = *step;
         struct error error = {0};

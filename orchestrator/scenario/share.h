@@ -38,9 +38,8 @@ bool share_is_relative(const struct param *param, const char *text);
  * A whole number within the parameter's range; `text` may also be absolute. STATUS_UNSUPPORTED if
  * a base is unknown and there is neither an "or" nor an "at least".
  */
-MUST_CHECK enum status share_resolve(const struct param *param, const char *text,
-                                     const struct capacity *capacity, double *ret_value,
-                                     struct error *err);
+enum status share_resolve(const struct param *param, const char *text,
+                          const struct capacity *capacity, double *ret_value, struct error *err);
 /* In the JSON type of the parameter. New reference. */
 json_t *share_json(const struct param *param, double value);
 

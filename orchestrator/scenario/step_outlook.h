@@ -35,10 +35,9 @@ unsigned outlook_impact_on(const struct step *step, const struct topology *topol
 bool outlook_resets(const struct step *step, const struct ha_settings *settings);
 
 /* The step's parameters with its lists of nodes resolved to names; the caller owns them. */
-MUST_CHECK enum status outlook_params(struct arena *arena, const struct step *step,
-                                      const struct target_scope *scope,
-                                      const struct target_nodes *nodes, json_t **ret_params,
-                                      struct error *err);
+enum status outlook_params(struct arena *arena, const struct step *step,
+                           const struct target_scope *scope, const struct target_nodes *nodes,
+                           json_t **ret_params, struct error *err);
 /* What the step is to the HA manager when it hits this node as the primary. */
 enum fault_failure outlook_failure(const struct step *step, const json_t *params,
                                    const struct topology *topology,

@@ -2,6 +2,7 @@
 #include "orchestrator/scenario/target.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -146,7 +147,7 @@ static const struct {
     {"others", is_other, is_other},
 };
 
-enum { ROLE_COUNT = sizeof roles / sizeof roles[0] };
+enum { ROLE_COUNT = countof(roles) };
 
 static int find_role(const char *name)
 {

@@ -54,9 +54,8 @@ bool target_is_part_of_zone(const struct target *target);
 void target_read(const struct yaml_node *node, const struct topology *topology,
                  enum target_mode fallback, struct yaml_errors *errors, struct target *ret_target);
 /* From a command line: a node, a role, "others", or KEY=VALUE,KEY=VALUE of the keys above. */
-MUST_CHECK enum status target_parse(struct arena *arena, const char *text,
-                                    const struct topology *topology, struct target *ret_target,
-                                    struct error *err);
+enum status target_parse(struct arena *arena, const char *text, const struct topology *topology,
+                         struct target *ret_target, struct error *err);
 /* One side of a link as a target by role. */
 struct target target_link_side(struct arena *arena, const struct target *target, bool far_side);
 
@@ -79,19 +78,18 @@ struct target_nodes {
  * STATUS_NOT_FOUND when no node fits: the message says what was asked for and what there is. The
  * same when several are asked for by role, and a member is late to say which one it has.
  */
-MUST_CHECK enum status target_resolve(struct arena *arena, const struct target *target,
-                                      const struct target_scope *scope,
-                                      struct target_nodes *ret_nodes, struct error *err);
+enum status target_resolve(struct arena *arena, const struct target *target,
+                           const struct target_scope *scope, struct target_nodes *ret_nodes,
+                           struct error *err);
 /*
  * The names of the peers of `nodes`, which are never among their own peers. The exception is
  * `dcs`: it stays complete for several nodes, since each is cut from the members on the others
  * (target_without_self()), and may be empty: the DCS runs on the node itself, or on hosts
  * without an agent.
  */
-MUST_CHECK enum status target_peers(struct arena *arena, const struct target *target,
-                                    const struct target_scope *scope,
-                                    const struct target_nodes *nodes, json_t **ret_names,
-                                    struct error *err);
+enum status target_peers(struct arena *arena, const struct target *target,
+                         const struct target_scope *scope, const struct target_nodes *nodes,
+                         json_t **ret_names, struct error *err);
 /* A copy of a fault's parameters in which this node is not among the peers. */
 json_t *target_without_self(const json_t *params, const struct topology_node *node);
 /* Peers given as `dcs` or `others` include the DCS hosts that have no agent. */

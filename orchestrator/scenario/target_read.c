@@ -118,9 +118,7 @@ struct target_fields {
 };
 
 #define FIELD(key, kind, member)                                                                   \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct target_fields, member)                \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct target_fields, member)}
 
 const struct yaml_field scenario_target_fields[] = {
     FIELD("node", YAML_TEXTS, nodes),

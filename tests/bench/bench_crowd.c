@@ -34,7 +34,7 @@ static const char answer[] = "D\0\0\0\x0b\0\x01\0\0\0\x01"
                              "C\0\0\0\x0dSELECT 1\0"
                              "Z\0\0\0\x05I";
 
-static _Noreturn void die(const char *what)
+[[noreturn]] static void die(const char *what)
 {
     perror(what);
     exit(1);
@@ -81,7 +81,7 @@ static void receive_client(SSL_CTX *context, int fd)
     SSL_free(ssl);
 }
 
-static _Noreturn void serve(int listener)
+[[noreturn]] static void serve(int listener)
 {
     SSL_CTX *context = server_context();
 

@@ -18,6 +18,7 @@
 #include <glob.h>
 #include <inttypes.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -73,7 +74,7 @@ static const struct worker {
                {LEDGER_ENDPOINT_OLD, 1000000, 8, 250},
                {LEDGER_ENDPOINT_NEW, 1000100, CLIENTS_MAX, 20},
                {LEDGER_DIRECT, 1000200, DATABASES, 150}};
-enum { WORKERS = sizeof workers / sizeof workers[0] };
+enum { WORKERS = countof(workers) };
 
 static double sizes[SIZES_MAX] = {1, 10};
 static size_t size_count = 2;
@@ -309,11 +310,10 @@ static const char *kernel_line(struct arena *arena, bool database, bool primary)
         host, counters(arena, 16), primary ? "walwriter" : "startup");
 }
 
-static const char *postgres_line(struct arena *arena, bool database, bool primary)
+static const char *postgres_line(struct arena *arena, bool, bool primary)
 {
     const char *standbys = "[{\"name\":\"n3\",\"sync\":\"quorum\",\"state\":\"streaming\"}]";
 
-    (void) database;
     return arena_printf(
         arena,
         "\"views\":{\"wal\":{\"wal_bytes\":11864799,%s},\"slru\":{\"Xact\":{\"blks_hit\":10423,"
@@ -327,9 +327,8 @@ static const char *postgres_line(struct arena *arena, bool database, bool primar
         counters(arena, 69));
 }
 
-static const char *memory_line(struct arena *arena, bool database, bool primary)
+static const char *memory_line(struct arena *arena, bool, bool primary)
 {
-    (void) database;
     return arena_printf(
         arena,
         "\"memory\":{\"postmaster\":[1,1,465,0,11380,1493,168],\"backend\":[4,4,11936,0,6113,1341,"
@@ -340,10 +339,8 @@ static const char *memory_line(struct arena *arena, bool database, bool primary)
         primary ? "walwriter" : "startup");
 }
 
-static const char *volumes_line(struct arena *arena, bool database, bool primary)
+static const char *volumes_line(struct arena *arena, bool, bool)
 {
-    (void) database;
-    (void) primary;
     return arena_strdup(arena, "\"volumes\":{\"data\":[2031616,1886320]}");
 }
 
@@ -391,7 +388,7 @@ static void stretch(const struct bench *bench, json_t *event)
     int64_t by_ms = at_ns >= orchestrator_ns(RUN_END_MS) ? bench->end_ms - RUN_END_MS
                                                          : bench->fault_ms - RUN_FAULT_MS;
 
-    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+    for (size_t i = 0; i < countof(times); i++) {
         json_t *time = json_object_get(event, times[i]);
         if (time != NULL && at_ns >= orchestrator_ns(RUN_FAULT_MS - 1))
             json_integer_set(time, json_integer_value(time) + by_ms * NS_PER_MS);
@@ -466,7 +463,7 @@ static void build(struct bench *bench, double millions)
     run_consumer_events(bench->run);
     build_journal(bench);
     for (size_t node = 0; node < NODES; node++)
-        for (size_t i = 0; i < (node < DATABASES ? sizeof streams / sizeof streams[0] : 1); i++)
+        for (size_t i = 0; i < (node < DATABASES ? countof(streams) : 1); i++)
             write_samples(bench, node, &streams[i]);
 }
 

@@ -8,6 +8,7 @@
  * usage: bench_faults ORDEAL LAB [TIMES [PATTERN]]      (20 times each)
  *        bench_faults --list [PATTERN]                  (what would run, in order; needs no lab)
  */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -273,7 +274,7 @@ static enum status run_fault(const struct fault *fault, size_t wanted, struct er
         printf("not run: %s: this kernel has no device-mapper\n", fault->name);
         return STATUS_OK;
     }
-    for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
+    for (size_t i = 0; i < countof(unmet); i++)
         if ((fault->needs & unmet[i].need) != 0) {
             printf("not run: %s: %s\n", fault->name, unmet[i].reason);
             return STATUS_OK;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The log filter's CPU time for 2 MB and 20 MB. Fails if it grows more than 12 times. */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <time.h>
 
@@ -40,7 +41,7 @@ int main(void)
     };
     int status = 0;
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         OWNED_BUFFER struct buffer text = BUFFER(LARGE + CHUNK);
         double ratios[ROUNDS], total = 0;
 

@@ -8,6 +8,7 @@
  */
 #include <check.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <sys/socket.h>
 
@@ -32,9 +33,8 @@ static const struct fault_peer peers[] = {{.name = "n1", .address = "10.9.0.1"},
                                           {.name = "s2", .address = "fd09::2"}};
 static struct net_node n2;
 
-static double delay_ms(const struct net_flow *flow, double asked)
+static double delay_ms(const struct net_flow *flow, double)
 {
-    (void) asked;
     return net_flow_median_ms(flow, MESSAGES);
 }
 
@@ -81,7 +81,7 @@ static double measure(const struct series *one, double asked)
                                           .deadline_ns = deadline_in_ms(300000),
                                           .control_address = "10.9.0.254",
                                           .control_port = 7432,
-                                          .peer_count = sizeof peers / sizeof peers[0],
+                                          .peer_count = countof(peers),
                                           .peers = peers};
     struct net_flow flow = net_flow_open(&n2, one->type, peers[one->peer].address, PORT);
     OWNED_JSON json_t *record =
@@ -125,7 +125,7 @@ int main(void)
     }
     net_hub_up();
     tcase_set_timeout(cases, 600);
-    tcase_add_loop_test(cases, it_is_as_asked, 0, (int) (sizeof series / sizeof series[0]));
+    tcase_add_loop_test(cases, it_is_as_asked, 0, (int) countof(series));
     suite_add_tcase(suite, cases);
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);

@@ -12,6 +12,7 @@
 #include <glob.h>
 #include <math.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -229,7 +230,7 @@ int main(int argc, char **argv)
     if (status == STATUS_OK)
         status = start_load(&load, &err);
     wait_until(deadline_in_ms(WARM_MS)); /* its first reads are pressure, too */
-    for (size_t i = 0; i < sizeof set_points / sizeof set_points[0] && status == STATUS_OK; i++)
+    for (size_t i = 0; i < countof(set_points) && status == STATUS_OK; i++)
         if (argc == 3 || strstr(set_points[i].with, argv[3]) != NULL)
             status = press(&set_points[i], &err);
     if (status == STATUS_OK && (argc == 3 || strstr("psi-full", argv[3]) != NULL))

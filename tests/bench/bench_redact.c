@@ -6,6 +6,8 @@
  *
  * usage: bench_redact
  */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "lib/base/redact.h"
 
@@ -35,7 +37,7 @@ int main(void)
     if (output == NULL)
         return 1;
     redact_learn("a1a1a1a1a1a1a1a1");
-    for (size_t i = 0; i < sizeof shapes / sizeof shapes[0]; i++) {
+    for (size_t i = 0; i < countof(shapes); i++) {
         OWNED_BUFFER struct buffer text = BUFFER((size_t) FACTOR * SMALL);
 
         buffer_puts(&text, shapes[i].start);

@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -207,7 +208,7 @@ static struct spacing read_plainly(int64_t until_ns)
     static const char *const paths[] = {
         "/proc/meminfo",     "/proc/vmstat",    "/proc/pressure/cpu", "/proc/pressure/memory",
         "/proc/pressure/io", "/proc/diskstats", "/proc/self/net/dev"};
-    enum { FILES = sizeof paths / sizeof paths[0], NEARLY_A_PAGE = 3584 };
+    enum { FILES = countof(paths), NEARLY_A_PAGE = 3584 };
     struct spacing spacing = {0};
     char text[8192];
     int fds[FILES];

@@ -44,12 +44,8 @@ static void fill(PGconn *session)
     PQclear(PQexec(session, "COMMIT; CHECKPOINT"));
 }
 
-static enum status discard(void *argument, const char *data, size_t length, struct error *err)
+static enum status discard(void *, const char *, size_t, struct error *)
 {
-    (void) argument;
-    (void) data;
-    (void) length;
-    (void) err;
     return STATUS_OK;
 }
 

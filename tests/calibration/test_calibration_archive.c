@@ -7,6 +7,7 @@
  */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -172,7 +173,7 @@ static struct run_builder *record(void)
 START_TEST(damage_is_found_and_named)
 {
     fprintf(stderr, "table: %-40s %s\n", "PLANTED INTO AN ARCHIVE", "FOUND AS");
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         must_shell("rm -rf " FOLDER "; cp -a " ARCHIVE " " FOLDER "; cd " FOLDER "; %s",
                    rows[i].command);
         struct run_builder *run = record();

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* What can happen to commits, to the rows that they wrote, and to those who saw them. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -603,5 +604,5 @@ static const struct calibration rows[] = {
 
 int main(void)
 {
-    return calibrate("calibration: commits", rows, sizeof rows / sizeof rows[0]);
+    return calibrate("calibration: commits", rows, countof(rows));
 }

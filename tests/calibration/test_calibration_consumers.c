@@ -2,6 +2,7 @@
 /* tier: unit */
 /* What a consumer of the change stream and the readers saw. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -469,5 +470,5 @@ static const struct calibration rows[] = {
 
 int main(void)
 {
-    return calibrate("consumers", rows, sizeof rows / sizeof rows[0]);
+    return calibrate("consumers", rows, countof(rows));
 }

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* The cluster after the faults, and what makes a whole run worth nothing. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -251,7 +252,7 @@ static void hold_memory(struct run_builder *run, double n3_mib)
         {.node = "n3", .to_ms = 6000, .held_mib = 20, .standby = true}};
 
     judge_memory(run);
-    for (size_t i = 0; i < sizeof held / sizeof held[0]; i++)
+    for (size_t i = 0; i < countof(held); i++)
         run_hold(run, held[i]);
     run_hold(
         run,
@@ -711,5 +712,5 @@ static const struct calibration rows[] = {
 
 int main(void)
 {
-    return calibrate("calibration: state", rows, sizeof rows / sizeof rows[0]);
+    return calibrate("calibration: state", rows, countof(rows));
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Runs through a connection string: no WAL positions, no timeline history, and numbered servers. */
+#include <stdcountof.h>
+
 #include "tests/support/runs/calibration.h"
 
 static json_t *topology_of(struct run_builder *run)
@@ -254,5 +256,5 @@ static const struct calibration rows[] = {
 
 int main(void)
 {
-    return calibrate("calibration: connection string", rows, sizeof rows / sizeof rows[0]);
+    return calibrate("calibration: connection string", rows, countof(rows));
 }

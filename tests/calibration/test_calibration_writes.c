@@ -3,6 +3,7 @@
 /* Who took writes and when: two writers, outages, failovers, and everything that blinds the view.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -641,5 +642,5 @@ static const struct calibration rows[] = {
 
 int main(void)
 {
-    return calibrate("calibration: writes", rows, sizeof rows / sizeof rows[0]);
+    return calibrate("calibration: writes", rows, countof(rows));
 }

@@ -15,6 +15,7 @@
 #include <glob.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -106,9 +107,9 @@ static void setup(void)
                                      .archive = &archive,
                                      .control_address = "10.9.0.254",
                                      .control_port = AGENT_PORT,
-                                     .peer_count = sizeof peers / sizeof peers[0],
+                                     .peer_count = countof(peers),
                                      .peers = peers,
-                                     .volume_count = sizeof volumes / sizeof volumes[0],
+                                     .volume_count = countof(volumes),
                                      .volumes = volumes,
                                      .restart = restart,
                                      .restart_argument = &server,
@@ -179,7 +180,7 @@ static bool lacks_something(const struct fault *fault)
         expect_reason(fault, "device-mapper");
         return not_run(fault, "this kernel has no device-mapper");
     }
-    for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
+    for (size_t i = 0; i < countof(unmet); i++)
         if ((fault->needs & unmet[i].need) != 0) {
             expect_reason(fault, unmet[i].word);
             return not_run(fault, unmet[i].reason);
@@ -525,9 +526,8 @@ static const struct lack {
              {"capabilities", lack_capabilities, true},
              {"logins", lack_logins, false}};
 
-static enum status fail_to_restart(void *argument, int64_t deadline_ns, struct error *err)
+static enum status fail_to_restart(void *, int64_t, struct error *err)
 {
-    (void) argument, (void) deadline_ns;
     return error_set(err, STATUS_FAILED, "the server may not be restarted");
 }
 
@@ -613,7 +613,7 @@ START_TEST(an_injection_that_changes_nothing_leaves_the_node_clean)
     fail_at_once(fault);
     if (is_fast_tier() || fault->executor == EXECUTE_POWER) /* that driver is the test's own */
         return;
-    for (size_t i = 0; i < sizeof lacks / sizeof lacks[0]; i++) {
+    for (size_t i = 0; i < countof(lacks); i++) {
         context.deadline_ns = deadline_in_ms(30000);
         if (!try_without(fault, &lacks[i]) || fault->destroys == DESTROYS_NOTHING)
             continue;

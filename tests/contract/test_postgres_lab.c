@@ -185,13 +185,12 @@ START_TEST(test_failover_by_hand)
 }
 END_TEST
 
-int main(int argc, char **argv)
+int main(int, char **argv)
 {
     Suite *suite = suite_create("postgres lab");
     TCase *labs = tcase_create("lab");
     char self[PATH_MAX];
 
-    (void) argc;
     if (realpath(argv[0], self) == NULL) /* BUILD/tests/contract/NAME */
         return 1;
     snprintf(program, sizeof program, "%.4000s/ordeal", dirname(dirname(dirname(self))));

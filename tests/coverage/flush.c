@@ -2,8 +2,8 @@
 /* Child processes end with _exit(), which would drop their counts; the Makefile wraps it. */
 
 void __gcov_dump(void);
-_Noreturn void __real__exit(int status);
-_Noreturn void __wrap__exit(int status);
+[[noreturn]] void __real__exit(int status);
+[[noreturn]] void __wrap__exit(int status);
 
 void __wrap__exit(int status)
 {

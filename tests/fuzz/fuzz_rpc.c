@@ -30,32 +30,26 @@ int SSL_write(SSL *ssl, const void *buf, int num)
     return BIO_write(SSL_get_wbio(ssl), buf, num);
 }
 
-int SSL_get_error(const SSL *s, int ret_code)
+int SSL_get_error(const SSL *, int ret_code)
 {
-    (void) s;
     return ret_code > 0 ? SSL_ERROR_NONE : SSL_ERROR_WANT_READ;
 }
 
 /* In place of tls_check_peer(); see fuzz.mk. */
-__typeof__(tls_check_peer) accept_any_peer __asm__("__wrap_tls_check_peer");
+typeof(tls_check_peer) accept_any_peer __asm__("__wrap_tls_check_peer");
 
-enum status accept_any_peer(SSL *ssl, enum tls_role role, const char *name, struct error *err)
+enum status accept_any_peer(SSL *, enum tls_role, const char *, struct error *)
 {
-    (void) ssl;
-    (void) role;
-    (void) name;
-    (void) err;
     return STATUS_OK;
 }
 
 /* Echoes the parameters or the error. */
-static void on_message(void *argument, struct rpc *rpc, json_t *message)
+static void on_message(void *, struct rpc *rpc, json_t *message)
 {
     const json_t *id = json_object_get(message, "id"), *error = json_object_get(message, "error");
     json_t *params = json_object_get(message, "params");
     struct error err = {0};
 
-    (void) argument;
     if (error != NULL)
         json_to_error(json_object_get(error, "data"), &err);
     json_t *answer =
@@ -65,9 +59,8 @@ static void on_message(void *argument, struct rpc *rpc, json_t *message)
         assert(err.code == STATUS_UNREACHABLE);
 }
 
-static void on_closed(void *closed, struct rpc *rpc, const struct error *reason)
+static void on_closed(void *closed, struct rpc *, const struct error *reason)
 {
-    (void) rpc;
     assert(!*(bool *) closed && reason->message[0] != '\0');
     *(bool *) closed = true;
 }

@@ -26,12 +26,11 @@ static void add_checksums(const char *at, const char *end, struct buffer *file)
     }
 }
 
-static void write_again(void *argument, const struct journal_line *line)
+static void write_again(void *, const struct journal_line *line)
 {
     static char text[JOURNAL_LINE_MAX];
     struct journal_line again;
 
-    (void) argument;
     enum status status = journal_parse(text, journal_format(line, text) - 1, &again, NULL);
     assert(status == STATUS_OK && again.kind == line->kind && strcmp(again.uid, line->uid) == 0);
     assert(again.deadline_ns == line->deadline_ns && again.at_ns == line->at_ns);

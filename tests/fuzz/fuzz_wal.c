@@ -5,6 +5,7 @@
  * and a record with an even checksum gets the right one, also across pages.
  */
 /* Reaches: is_sound wal_segment_follows wal_segment_sum */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/crc32c.h"
@@ -60,7 +61,7 @@ static void seal(uint8_t *segment, size_t size)
 /* In memory of exactly its size; false when it cannot be unpacked. */
 static bool segment_of(struct arena *arena, struct fuzz_bytes part, struct fuzz_bytes *ret_segment)
 {
-    const char *suffix = suffixes[part.data[0] % (sizeof suffixes / sizeof suffixes[0])];
+    const char *suffix = suffixes[part.data[0] % countof(suffixes)];
     uint8_t *content = arena_alloc(arena, SEGMENT_MAX);
     struct error err = {0};
     size_t size = 0;

@@ -4,7 +4,6 @@
 #define ORDEAL_TESTS_FUZZ_HARNESS_H
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -5,6 +5,7 @@
  */
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,12 +24,11 @@ static size_t write_number(unsigned *seed, char text[NUMBER_SIZE])
 {
     static const char *const reals[] = {"1e308", "1e-308", "0.000000000001"};
     static const int64_t ends[] = {0, SCHEMA_MOST_MS, SCHEMA_MOST_INT, SCHEMA_MOST_NS, INT64_MAX};
-    int64_t number = pick(seed, 2) == 0 ? ends[pick(seed, sizeof ends / sizeof ends[0])]
-                                        : SCHEMA_MOST(pick(seed, 64));
+    int64_t number =
+        pick(seed, 2) == 0 ? ends[pick(seed, countof(ends))] : SCHEMA_MOST(pick(seed, 64));
 
     if (pick(seed, 10) == 0)
-        return (size_t) snprintf(text, NUMBER_SIZE, "%s",
-                                 reals[pick(seed, sizeof reals / sizeof reals[0])]);
+        return (size_t) snprintf(text, NUMBER_SIZE, "%s", reals[pick(seed, countof(reals))]);
     return (size_t) snprintf(text, NUMBER_SIZE, "%" PRId64,
                              pick(seed, 3) == 0 ? -number - 1 : number);
 }

@@ -27,19 +27,17 @@ struct caller {
 
 /* --- events ---------------------------------------------------------------------------------- */
 
-static void on_ready(void *argument, struct rpc *rpc)
+static void on_ready(void *argument, struct rpc *)
 {
     struct caller *caller = argument;
 
-    (void) rpc;
     caller->ready = true;
 }
 
-static void on_message(void *argument, struct rpc *rpc, json_t *message)
+static void on_message(void *argument, struct rpc *, json_t *message)
 {
     struct caller *caller = argument;
 
-    (void) rpc;
     if (json_object_get(message, "method") == NULL) {
         if (json_number(message, "id", -1) == caller->awaited_id)
             caller->answer = json_incref(message);
@@ -49,11 +47,10 @@ static void on_message(void *argument, struct rpc *rpc, json_t *message)
     }
 }
 
-static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
+static void on_closed(void *argument, struct rpc *, const struct error *reason)
 {
     struct caller *caller = argument;
 
-    (void) rpc;
     caller->closed = true;
     caller->reason = *reason;
 }

@@ -17,13 +17,12 @@ enum { KILL_LEASE_MS = 500 };
 struct caller;
 
 /* Dial and open the session until it works or the deadline passes. */
-MUST_CHECK enum status caller_open(const struct topology *topology,
-                                   const struct topology_node *node, const char *run,
-                                   int64_t deadline_ns, struct caller **ret_caller,
-                                   struct error *err);
+enum status caller_open(const struct topology *topology, const struct topology_node *node,
+                        const char *run, int64_t deadline_ns, struct caller **ret_caller,
+                        struct error *err);
 /* Takes `params`; gives a job's result. `ret_result` may be NULL. */
-MUST_CHECK enum status caller_call(struct caller *caller, const char *method, json_t *params,
-                                   json_t **ret_result, struct error *err);
+enum status caller_call(struct caller *caller, const char *method, json_t *params,
+                        json_t **ret_result, struct error *err);
 /* Only heartbeats, until the connection ends or for that long. */
 void caller_beat(struct caller *caller, int64_t deadline_ns);
 /* Close the session, its spool removed, and free. */

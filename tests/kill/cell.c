@@ -3,6 +3,7 @@
 
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -370,7 +371,7 @@ static bool is_compared(const struct rig *rig, const json_t *difference)
     if (rig->place.power && (strcmp(class, "processes") == 0 || strcmp(class, "tc") == 0 ||
                              strstr(json_text(difference, "what", ""), "inet kill_") != NULL))
         return false;
-    for (size_t i = 0; i < sizeof servers / sizeof servers[0]; i++)
+    for (size_t i = 0; i < countof(servers); i++)
         if (strcmp(class, servers[i]) == 0)
             return false;
     return true;

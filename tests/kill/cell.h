@@ -55,7 +55,7 @@ struct rig {
     json_t *fingerprint;
 };
 
-MUST_CHECK enum status rig_learn(struct rig *rig, struct error *err);
+enum status rig_learn(struct rig *rig, struct error *err);
 void rig_forget(struct rig *rig);
 
 struct cell {
@@ -70,7 +70,6 @@ struct cell {
  * STATUS_OK: clean, after that time. STATUS_TIMEOUT: clean, and too late. Anything else says what
  * was found.
  */
-MUST_CHECK enum status cell_run(struct rig *rig, const struct cell *cell, int64_t *ret_ms,
-                                struct error *err);
+enum status cell_run(struct rig *rig, const struct cell *cell, int64_t *ret_ms, struct error *err);
 
 #endif

@@ -4,7 +4,6 @@
 #ifndef ORDEAL_TESTS_KILL_GATE_H
 #define ORDEAL_TESTS_KILL_GATE_H
 
-#include <stdbool.h>
 #include <sys/types.h>
 
 #include "lib/base/error.h"
@@ -22,8 +21,8 @@ struct arrival {
 };
 
 /* `host`: the node's host name. */
-MUST_CHECK enum status gate_open(const char *folder, const char *host, struct gate *ret_gate,
-                                 struct error *err);
+enum status gate_open(const char *folder, const char *host, struct gate *ret_gate,
+                      struct error *err);
 void gate_close(struct gate *gate);
 /* False when nobody is waiting at the gate. */
 bool gate_take(struct gate *gate, struct arrival *ret_arrival);

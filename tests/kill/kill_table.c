@@ -14,6 +14,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <stdatomic.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -81,7 +82,7 @@ static const struct moment moments[] = {
      .of_undo = true,
      .special = true},
 };
-enum { MOMENTS = sizeof moments / sizeof moments[0], INSIDE_INJECT = 3, AFTER_INJECT = 4 };
+enum { MOMENTS = countof(moments), INSIDE_INJECT = 3, AFTER_INJECT = 4 };
 
 enum outcome { NOT_RUN, CLEAN, LATE, WRONG };
 
@@ -104,7 +105,7 @@ static const char *unmet_need(const struct fault *fault)
 {
     if ((fault->needs & NEEDS_DEVICE_MAPPER) != 0 && !mapper_available())
         return "this kernel has no device-mapper";
-    for (size_t i = 0; i < sizeof unmet / sizeof unmet[0]; i++)
+    for (size_t i = 0; i < countof(unmet); i++)
         if ((fault->needs & unmet[i].need) != 0)
             return unmet[i].reason;
     return NULL;
@@ -472,7 +473,7 @@ static enum status run_client_and_power(const struct topology *topology, const c
 {
     struct rig rigs[] = {rig_of(topology, topology_node(topology, client_node), folder, lab),
                          rig_of(topology, topology_first(topology, ROLE_POWER), folder, lab)};
-    enum status status = run_rigs(rigs, sizeof rigs / sizeof rigs[0], err);
+    enum status status = run_rigs(rigs, countof(rigs), err);
 
     for (size_t i = 0; status == STATUS_OK && i < topology->node_count; i++)
         if ((topology->nodes[i].roles & ROLE_DATABASE) != 0)

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -286,7 +287,7 @@ static void add_groups(const char *folder, int depth, struct buffer *text)
     if (listing == NULL)
         return;
     buffer_printf(text, "cgroup: %s\n", folder);
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+    for (size_t i = 0; i < countof(settings); i++)
         add_state(folder, settings[i], text);
     while ((entry = readdir(listing)) != NULL)
         if (entry->d_type == DT_DIR && entry->d_name[0] != '.') {
@@ -403,7 +404,7 @@ enum status look_whole(const struct place *place, struct buffer *text, struct er
                                            {"ip", "-br", "-4", "addr", NULL},
                                            {"ip", "route", NULL}};
     /* the switch has a port for each node, which comes and goes with it */
-    size_t count = place->power ? 1 : sizeof tools / sizeof tools[0];
+    size_t count = place->power ? 1 : countof(tools);
     enum status status = STATUS_OK;
     struct family family;
 

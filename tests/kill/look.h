@@ -7,7 +7,6 @@
 #ifndef ORDEAL_TESTS_KILL_LOOK_H
 #define ORDEAL_TESTS_KILL_LOOK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -39,7 +38,6 @@ struct entry {
 void look_journal(const struct place *place, const char *uid, struct entry *ret_entry);
 
 /* Everything that a fault could leave behind, as text to compare. */
-MUST_CHECK enum status look_whole(const struct place *place, struct buffer *text,
-                                  struct error *err);
+enum status look_whole(const struct place *place, struct buffer *text, struct error *err);
 
 #endif

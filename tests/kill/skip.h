@@ -6,6 +6,6 @@
 #include "lib/base/error.h"
 
 /* For the hosts of a NULL-terminated list; prints "ready" and returns only when it fails. */
-MUST_CHECK enum status skip_injections(const char *folder, char *const *hosts, struct error *err);
+enum status skip_injections(const char *folder, char *const *hosts, struct error *err);
 
 #endif

@@ -17,38 +17,33 @@ static enum status kill_pid(pid_t pid, const char *who, struct error *err)
     return kill(pid, SIGKILL) == 0 ? STATUS_OK : error_system(err, "killing the %s", who);
 }
 
-static enum status strike_agent(struct rig *rig, struct process *orchestrator, struct error *err)
+static enum status strike_agent(struct rig *rig, struct process *, struct error *err)
 {
     struct family family;
 
-    (void) orchestrator;
     look_family(&rig->place, &family);
     return kill_pid(family.agent, "agent", err);
 }
 
-static enum status strike_guardian(struct rig *rig, struct process *orchestrator, struct error *err)
+static enum status strike_guardian(struct rig *rig, struct process *, struct error *err)
 {
     struct family family;
 
-    (void) orchestrator;
     look_family(&rig->place, &family);
     return kill_pid(family.guardian, "guardian", err);
 }
 
-static enum status strike_both(struct rig *rig, struct process *orchestrator, struct error *err)
+static enum status strike_both(struct rig *rig, struct process *, struct error *err)
 {
     struct family family;
 
-    (void) orchestrator;
     look_family(&rig->place, &family);
     enum status status = kill_pid(family.agent, "agent", err);
     return status == STATUS_OK ? kill_pid(family.guardian, "guardian", err) : status;
 }
 
-static enum status strike_orchestrator(struct rig *rig, struct process *orchestrator,
-                                       struct error *err)
+static enum status strike_orchestrator(struct rig *, struct process *orchestrator, struct error *)
 {
-    (void) rig, (void) err;
     process_kill(orchestrator);
     return STATUS_OK;
 }
@@ -62,12 +57,11 @@ static enum status nft(const char *script, struct error *err)
 }
 
 /* At the orchestrator's end, so that nothing of it is on the node. */
-static enum status strike_network(struct rig *rig, struct process *orchestrator, struct error *err)
+static enum status strike_network(struct rig *rig, struct process *, struct error *err)
 {
     char script[640];
     int port = (int) rig->node->agent_port;
 
-    (void) orchestrator;
     snprintf(script, sizeof script,
              "table inet kill_%s {\n"
              "chain out { type filter hook output priority -300; ip daddr %s tcp dport %d drop; }\n"
@@ -93,13 +87,11 @@ static enum status boot(struct rig *rig, struct error *err)
     return STATUS_OK;
 }
 
-static enum status strike_supervisor(struct rig *rig, struct process *orchestrator,
-                                     struct error *err)
+static enum status strike_supervisor(struct rig *rig, struct process *, struct error *err)
 {
     struct process_id init;
     enum status status = process_identify(rig->place.root, &init, err);
 
-    (void) orchestrator;
     if (status == STATUS_OK)
         status = kill_pid(rig->place.root, "init", err);
     if (status == STATUS_OK)
@@ -107,9 +99,8 @@ static enum status strike_supervisor(struct rig *rig, struct process *orchestrat
     return status == STATUS_OK ? boot(rig, err) : status;
 }
 
-static enum status strike_power(struct rig *rig, struct process *orchestrator, struct error *err)
+static enum status strike_power(struct rig *rig, struct process *, struct error *err)
 {
-    (void) orchestrator;
     enum status status = lab_power(rig->lab, rig->node->name, "cut", 0, err);
     return status == STATUS_OK ? boot(rig, err) : status;
 }

@@ -7,9 +7,9 @@
 #include "tests/kill/cell.h"
 
 /* `orchestrator` is reaped when it is the victim. */
-MUST_CHECK enum status strike(struct rig *rig, enum victim victim, struct process *orchestrator,
-                              struct error *err);
+enum status strike(struct rig *rig, enum victim victim, struct process *orchestrator,
+                   struct error *err);
 /* What the strike took from others than the product: the network comes back. */
-MUST_CHECK enum status strike_heal(const struct rig *rig, enum victim victim, struct error *err);
+enum status strike_heal(const struct rig *rig, enum victim victim, struct error *err);
 
 #endif

@@ -7,25 +7,20 @@
 #include "agents/postgres/postgres_methods.h"
 
 /* NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
-__typeof__(postgres_pages) __wrap_postgres_pages, __wrap_postgres_relation_files;
-__typeof__(backup_files_check_stored) __wrap_backup_files_check_stored,
+typeof(postgres_pages) __wrap_postgres_pages, __wrap_postgres_relation_files;
+typeof(backup_files_check_stored) __wrap_backup_files_check_stored,
     __real_backup_files_check_stored;
-__typeof__(backup_files_check_fetched) __wrap_backup_files_check_fetched;
+typeof(backup_files_check_fetched) __wrap_backup_files_check_fetched;
 
-enum status __wrap_postgres_pages(const struct method_call *call, json_t **ret_result,
-                                  struct error *err)
+enum status __wrap_postgres_pages(const struct method_call *, json_t **ret_result, struct error *)
 {
-    (void) call;
-    (void) err;
     *ret_result = JSON_OF(postgres_pages_reply, .blocks = 1, .checksums = true);
     return STATUS_OK;
 }
 
-enum status __wrap_postgres_relation_files(const struct method_call *call, json_t **ret_result,
-                                           struct error *err)
+enum status __wrap_postgres_relation_files(const struct method_call *, json_t **ret_result,
+                                           struct error *)
 {
-    (void) call;
-    (void) err;
     *ret_result = JSON_OF(postgres_relation_files_reply, .relations = 1);
     return STATUS_OK;
 }
@@ -39,10 +34,8 @@ enum status __wrap_backup_files_check_stored(struct backup_files *files, const c
     return STATUS_OK;
 }
 
-enum status __wrap_backup_files_check_fetched(const struct backup_files *files, struct error *err)
+enum status __wrap_backup_files_check_fetched(const struct backup_files *, struct error *)
 {
-    (void) files;
-    (void) err;
     return STATUS_OK;
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */

@@ -23,11 +23,10 @@ void add_if_selected(TCase *cases, const TTest *test, int signal, int code, int 
 }
 
 /* Tests that fork go on, since their fixtures may have servers to stop. */
-void end_at_failure(const char *file, int line, const char *condition, const char *format, ...)
+void end_at_failure(const char *file, int line, const char *condition, const char *, ...)
 {
     const char *forks = getenv("CK_FORK");
 
-    (void) format;
     if (forks != NULL && strcmp(forks, "no") == 0) {
         fprintf(stderr, "%s:%d:F::%s: %s\n", file, line, tcase_name(), condition);
         _exit(1);

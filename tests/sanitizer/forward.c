@@ -9,7 +9,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
@@ -37,9 +37,9 @@ void on_print(const char *text)
     };
     long fd = syscall(SYS_openat, AT_FDCWD, pipe_path, O_WRONLY | O_NONBLOCK | O_CLOEXEC);
 
-    _Static_assert(sizeof parts[0] == sizeof(struct iovec), "an iovec of constant text");
+    static_assert(sizeof parts[0] == sizeof(struct iovec), "an iovec of constant text");
     if (fd >= 0) {
-        syscall(SYS_writev, fd, parts, sizeof parts / sizeof parts[0]);
+        syscall(SYS_writev, fd, parts, countof(parts));
         syscall(SYS_close, fd);
     }
     if (length > 0)

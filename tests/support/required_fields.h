@@ -26,7 +26,7 @@ static inline struct required_field *required_fields(struct arena *arena,
         if (value != NULL && field->presence != SCHEMA_OPTIONAL) {
             struct required_field *found = arena_alloc(arena, sizeof *found);
 
-            *found = (struct required_field){list, path, object, field->key, field->type};
+            *found = (struct required_field) {list, path, object, field->key, field->type};
             list = found;
         }
         if (field->type == SCHEMA_A || field->type == SCHEMA_LIST)

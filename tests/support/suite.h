@@ -8,7 +8,7 @@
 #define ORDEAL_TESTS_SUPPORT_SUITE_H
 
 #include <check.h>
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,7 +62,7 @@ static inline int run_suite_unless(const char *why, const char *name, double tim
     int main(void)                                                                                 \
     {                                                                                              \
         const TTest *const tests[] = {__VA_ARGS__};                                                \
-        return run_suite(name, timeout_s, setup, teardown, tests, sizeof tests / sizeof tests[0]); \
+        return run_suite(name, timeout_s, setup, teardown, tests, countof(tests));                 \
     }
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/archive/archiver.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/buffer.h"
@@ -47,7 +48,7 @@ static const char *fill(struct arena *arena, const char *text, const struct arch
                   {"{host}", use->host},          {"{port}", use->port},
                   {"{includes}", includes},       {"{repository}", use->repository},
                   {"{directory}", use->directory}};
-    enum { PLACES = sizeof places / sizeof places[0] };
+    enum { PLACES = countof(places) };
     OWNED_BUFFER struct buffer filled = BUFFER(TEXT_MAX);
 
     while (*text != '\0') {

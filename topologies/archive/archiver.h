@@ -11,7 +11,6 @@
 #define ORDEAL_TOPOLOGIES_ARCHIVE_ARCHIVER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/arena.h"
@@ -182,8 +181,7 @@ json_t *archiver_argv(const char *const *argv, const struct archive_use *use);
 /* `fetch` for a copy in {data}. */
 json_t *archiver_argv_aside(const struct archive_use *use);
 /* The `argv` and `places` of archive.restore, set in `params`, for a copy in {data}. */
-MUST_CHECK enum status archiver_fetch_aside(const struct archive_use *use,
-                                            const struct archiver_asker *asker, json_t *params,
-                                            struct error *err);
+enum status archiver_fetch_aside(const struct archive_use *use, const struct archiver_asker *asker,
+                                 json_t *params, struct error *err);
 
 #endif

@@ -6,8 +6,8 @@
 #include "topologies/archive/archiver.h"
 
 /* `text` is the output of archiver->list. Appends to `backups` as archiver->read_list() does. */
-MUST_CHECK enum status backup_list_read(const struct archiver *archiver, const char *text,
-                                        json_t *backups, struct error *err);
+enum status backup_list_read(const struct archiver *archiver, const char *text, json_t *backups,
+                             struct error *err);
 /* The repositories that the same output names, if any. */
 struct archive_repositories
 backup_list_repositories(struct arena *arena, const struct archiver *archiver, const char *text);

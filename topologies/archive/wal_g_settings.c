@@ -2,6 +2,7 @@
 #include "topologies/archive/wal_g_settings.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -273,7 +274,7 @@ enum status wal_g_read_settings(const char *path, json_t *settings, struct error
     struct source source = {
         .arena = arena, .path = path, .file = file, .values = json_own(arena, json_object())};
     enum status status = read_file(&source, err);
-    for (size_t i = 0; status == STATUS_OK && i < sizeof known / sizeof known[0]; i++)
+    for (size_t i = 0; status == STATUS_OK && i < countof(known); i++)
         resolve(&source, &known[i], settings);
     if (is_one_of(json_text(settings, style, ""), truths))
         json_object_set_new(settings, style, json_string("true"));

@@ -11,6 +11,6 @@
  * Adds them to `settings` under their usual names. The file's extension gives its format, only its
  * top level counts, and this process's environment overrides it. Errors never quote the file.
  */
-MUST_CHECK enum status wal_g_read_settings(const char *path, json_t *settings, struct error *err);
+enum status wal_g_read_settings(const char *path, json_t *settings, struct error *err);
 
 #endif

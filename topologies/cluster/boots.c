@@ -47,9 +47,8 @@ static void say_progress(void *argument)
     }
 }
 
-static void print_line(void *argument, const char *line)
+static void print_line(void *, const char *line)
 {
-    (void) argument;
     fprintf(stderr, "%s\n", line);
 }
 

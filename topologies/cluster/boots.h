@@ -17,8 +17,7 @@ void boots_begin(struct boots *boots, const struct topology_node *node);
  * Until the agent of that node (NULL: of every node) answers. One that is silent for an unknown
  * reason is taken to have begun its boot now.
  */
-MUST_CHECK enum status boots_await(struct boots *boots, const struct topology_node *node,
-                                   struct error *err);
+enum status boots_await(struct boots *boots, const struct topology_node *node, struct error *err);
 /* Whether that node (NULL: any node) has begun a boot, is not back, and still has time. */
 bool boots_pending(const struct boots *boots, const struct topology_node *node);
 /* The undo of a power fault ends like this while its node boots, and is to be asked for again. */

@@ -17,9 +17,8 @@ struct child_agent {
     struct tls_files files; /* the orchestrator's */
 };
 
-MUST_CHECK enum status child_agent_start(struct arena *arena, const struct topology_url *url,
-                                         const char *run, struct child_agent *child,
-                                         struct error *err);
+enum status child_agent_start(struct arena *arena, const struct topology_url *url, const char *run,
+                              struct child_agent *child, struct error *err);
 /* Tells the redactor what the password command printed last, if there is one. */
 void child_agent_learn_password(void);
 

@@ -180,12 +180,11 @@ static void beat_all(void *argument)
 
 static void dial(void *argument);
 
-static void on_tunnels_told(void *argument, enum status status, const json_t *result,
+static void on_tunnels_told(void *argument, enum status status, const json_t *,
                             const struct error *error)
 {
     struct link *link = argument;
 
-    (void) result;
     if (status != STATUS_OK && status != STATUS_UNREACHABLE && link->state == LINK_READY)
         link_lost(link, error);
 }
@@ -227,12 +226,11 @@ static void link_ready(struct link *link)
         events->connection(link->cluster->options.argument, link->node, true, NULL);
 }
 
-static void on_session(void *argument, enum status status, const json_t *result,
+static void on_session(void *argument, enum status status, const json_t *,
                        const struct error *error)
 {
     struct link *link = argument;
 
-    (void) result;
     if (link->state != LINK_OPENING)
         return;
     if (status == STATUS_OK)
@@ -324,26 +322,23 @@ static void on_hello(void *argument, enum status status, const json_t *result,
 
 /* ---- the connection ---- */
 
-static void on_ready(void *argument, struct rpc *rpc)
+static void on_ready(void *argument, struct rpc *)
 {
     struct link *link = argument;
 
-    (void) rpc;
     if (!link->in_tunnel)
         tunnel_close(link);
     link->state = LINK_OPENING;
     link_request(link, REQUEST_OF(hello, .protocol = RPC_PROTOCOL), OPEN_MS, on_hello, link);
 }
 
-static void on_message(void *argument, struct rpc *rpc, json_t *message)
+static void on_message(void *argument, struct rpc *, json_t *message)
 {
-    (void) rpc;
     link_receive(argument, message);
 }
 
-static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
+static void on_closed(void *argument, struct rpc *, const struct error *reason)
 {
-    (void) rpc;
     link_lost(argument, reason);
 }
 
@@ -572,14 +567,10 @@ static bool none_open(void *argument)
     return true;
 }
 
-static void close_done(void *argument, enum status status, const json_t *result,
-                       const struct error *error)
+static void close_done(void *argument, enum status, const json_t *, const struct error *)
 {
     struct link *link = argument;
 
-    (void) status;
-    (void) result;
-    (void) error;
     link->state = LINK_CLOSED;
 }
 

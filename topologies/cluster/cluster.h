@@ -69,9 +69,8 @@ struct cluster_options {
  * A node whose name does not resolve never connects; the others are not held up by it. If a node
  * needs SSH, this may ask for the key's passphrase, once for the process.
  */
-MUST_CHECK enum status cluster_new(const struct topology *topology,
-                                   const struct cluster_options *options,
-                                   struct cluster **ret_cluster, struct error *err);
+enum status cluster_new(const struct topology *topology, const struct cluster_options *options,
+                        struct cluster **ret_cluster, struct error *err);
 void cluster_free(struct cluster *cluster); /* closes sessions; leases lapse if any are left */
 struct loop *cluster_loop(struct cluster *cluster);
 /* The run id that was given: member `run` of the methods that change a node. Never added by calls.
@@ -82,11 +81,11 @@ const char *cluster_run(const struct cluster *cluster);
  * every node it is also an error when a DCS host or a node has no address that the others can use.
  * While no node is connected, the time that the first SSH login takes is added to the deadline.
  */
-MUST_CHECK enum status cluster_wait_connected(struct cluster *cluster, const char *node,
-                                              int64_t deadline_ns, struct error *err);
+enum status cluster_wait_connected(struct cluster *cluster, const char *node, int64_t deadline_ns,
+                                   struct error *err);
 bool cluster_connected(const struct cluster *cluster, const char *node);
 /* STATUS_REFUSED if a connected agent has another release, and so would get no session. */
-MUST_CHECK enum status cluster_check_releases(const struct cluster *cluster, struct error *err);
+enum status cluster_check_releases(const struct cluster *cluster, struct error *err);
 /* Has the control connection to this node gone through SSH, or can it go no other way? */
 bool cluster_uses_ssh(const struct cluster *cluster, const char *node);
 /* Why a node is not connected although SSH was tried; NULL if it is connected or SSH was not. */
@@ -96,14 +95,13 @@ const char *cluster_address(const struct cluster *cluster, const char *node);
 /* By how much the node's wall clock was ahead of ours at its last heartbeat. */
 int64_t cluster_wall_ahead_ms(const struct cluster *cluster, const char *node);
 /* STATUS_NOT_FOUND while there is no estimate. */
-MUST_CHECK enum status cluster_clock(const struct cluster *cluster, const char *node,
-                                     int64_t *ret_offset_ns, int64_t *ret_error_ns,
-                                     struct error *err);
+enum status cluster_clock(const struct cluster *cluster, const char *node, int64_t *ret_offset_ns,
+                          int64_t *ret_error_ns, struct error *err);
 
 /* Takes `params` (NULL: {}). `ret_result` may be NULL. */
-MUST_CHECK enum status cluster_call(struct cluster *cluster, const char *node, const char *method,
-                                    json_t *params, int64_t timeout_ms, json_t **ret_result,
-                                    struct error *err);
+enum status cluster_call(struct cluster *cluster, const char *node, const char *method,
+                         json_t *params, int64_t timeout_ms, json_t **ret_result,
+                         struct error *err);
 
 /*
  * The same for the method NAME of the protocol. `ret_reply` is a const struct NAME_reply **, and
@@ -112,16 +110,14 @@ MUST_CHECK enum status cluster_call(struct cluster *cluster, const char *node, c
 #define CLUSTER_CALL(arena, cluster, node, name, timeout_ms, ret_reply, err, ...)                  \
     cluster_call_typed(arena, cluster, node, &protocol_methods[METHOD_##name],                     \
                        JSON_OF(name##_request, __VA_ARGS__), timeout_ms,                           \
-                       (const struct name##_reply **){ret_reply}, err)
-MUST_CHECK enum status cluster_call_typed(struct arena *arena, struct cluster *cluster,
-                                          const char *node, const struct protocol_method *method,
-                                          json_t *params, int64_t timeout_ms, void *ret_reply,
-                                          struct error *err);
+                       (const struct name##_reply **) {ret_reply}, err)
+enum status cluster_call_typed(struct arena *arena, struct cluster *cluster, const char *node,
+                               const struct protocol_method *method, json_t *params,
+                               int64_t timeout_ms, void *ret_reply, struct error *err);
 
 /* Copies a file of a node's spool into an open file, which errors call `path`. */
-MUST_CHECK enum status cluster_read_file(struct cluster *cluster, const char *node,
-                                         const char *name, int fd, const char *path,
-                                         struct error *err);
+enum status cluster_read_file(struct cluster *cluster, const char *node, const char *name, int fd,
+                              const char *path, struct error *err);
 
 struct cluster_request {
     const char *node, *method;
@@ -140,10 +136,10 @@ void cluster_post(struct cluster *cluster, const char *node, const char *method,
                                const struct error *error),
                   void *argument);
 /* Turn the loop until `done` says so; STATUS_TIMEOUT at the deadline. */
-MUST_CHECK enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument),
-                                    void *argument, int64_t deadline_ns, struct error *err);
+enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), void *argument,
+                         int64_t deadline_ns, struct error *err);
 /* Sleep while the loop turns, so that leases are renewed. Fails when the run is aborted. */
-MUST_CHECK enum status cluster_pause(struct cluster *cluster, int64_t ms, struct error *err);
+enum status cluster_pause(struct cluster *cluster, int64_t ms, struct error *err);
 /*
  * From a signal or stop condition: every blocking call, waiting or to come, returns
  * STATUS_ABORTED with this reason until cluster_shield() says that cleaning up has begun.

@@ -8,7 +8,6 @@
 #define ORDEAL_TOPOLOGIES_CLUSTER_LINK_H
 
 #include <openssl/ssl.h>
-#include <stdbool.h>
 
 #include "lib/base/arena.h"
 #include "lib/base/clock.h"
@@ -93,10 +92,10 @@ struct cluster {
 
 struct link *cluster_link(const struct cluster *cluster, const char *node);
 /* Sockets belong to the network namespace in which they are made: make them between these two. */
-MUST_CHECK enum status cluster_enter_network(const struct cluster *cluster, struct error *err);
-MUST_CHECK enum status cluster_leave_network(const struct cluster *cluster, struct error *err);
+enum status cluster_enter_network(const struct cluster *cluster, struct error *err);
+enum status cluster_leave_network(const struct cluster *cluster, struct error *err);
 /* Fills `resolved` of the cluster and its links. A name that does not resolve is no error yet. */
-MUST_CHECK enum status cluster_resolve(struct cluster *cluster, struct error *err);
+enum status cluster_resolve(struct cluster *cluster, struct error *err);
 /* Send on this link whatever its state; calls `done` once, later. */
 void link_request(struct link *link, const char *method, json_t *params, int64_t timeout_ms,
                   request_done *done, void *argument);
@@ -115,7 +114,7 @@ void link_stop_dialling(struct link *link);
 
 bool cluster_is_via(const struct cluster *cluster, const char *word); /* of control.via */
 /* Gives a tunnel to each link that may need one; the logins start with the loop. */
-MUST_CHECK enum status tunnels_open(struct cluster *cluster, struct error *err);
+enum status tunnels_open(struct cluster *cluster, struct error *err);
 /* When the first logins that wait for the end of a rate limit are overdue; 0 if none waits. */
 int64_t tunnels_awaited_ns(const struct cluster *cluster);
 /* The member `tunnels` of session.tunnels. */

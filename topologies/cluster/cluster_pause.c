@@ -3,9 +3,8 @@
 #include "lib/base/clock.h"
 #include "topologies/cluster/cluster.h"
 
-static bool never(void *argument)
+static bool never(void *)
 {
-    (void) argument;
     return false;
 }
 

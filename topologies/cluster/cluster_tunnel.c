@@ -14,6 +14,7 @@
  */
 #include <errno.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -213,13 +214,12 @@ static void login_ended(struct tunnel *tunnel)
 }
 
 /* Nothing follows the relay's last line: in TLS the client speaks first. */
-static void on_output(void *argument, short events)
+static void on_output(void *argument, short)
 {
     struct tunnel *tunnel = argument;
     char chunk[4096];
     ssize_t count = read(tunnel->stream.fd, chunk, sizeof chunk);
 
-    (void) events;
     if (count == 0 || (count < 0 && errno != EAGAIN && errno != EINTR))
         login_ended(tunnel);
     for (ssize_t i = 0; i < count && tunnel->watch != 0; i++)
@@ -370,7 +370,7 @@ static struct topology_ssh copy_options(struct arena *arena, struct topology_ssh
     const char **texts[] = {&options.user, &options.key, &options.known_hosts, &options.config,
                             &options.jump};
 
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+    for (size_t i = 0; i < countof(texts); i++)
         if (*texts[i] != NULL)
             *texts[i] = arena_strdup(arena, *texts[i]);
     return options;

@@ -28,9 +28,7 @@ struct sections {
 };
 
 #define SECTION(key, kind, ...)                                                                    \
-    {                                                                                              \
-        .name = #key, .type = kind, .offset = offsetof(struct sections, key), __VA_ARGS__          \
-    }
+    {.name = #key, .type = kind, .offset = offsetof(struct sections, key), __VA_ARGS__}
 
 static const struct yaml_field promise_fields[] = {
     MEMBER("durability", YAML_CHOICE, promise.durability, .choices = "quorum|no-loss|local|none"),
@@ -271,10 +269,7 @@ struct database_section {
 };
 
 #define DATABASE_MEMBER(key, kind, member, ...)                                                    \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct database_section, member),            \
-        __VA_ARGS__                                                                                \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct database_section, member), __VA_ARGS__}
 
 static const struct yaml_field service_fields[] = {
     MEMBER("start", YAML_COMMAND, database.start, .required = true),
@@ -283,10 +278,7 @@ static const struct yaml_field service_fields[] = {
 };
 
 #define CREDENTIAL(key, kind, member, ...)                                                         \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct topology_credential, member),         \
-        __VA_ARGS__                                                                                \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct topology_credential, member), __VA_ARGS__}
 
 static const struct yaml_field credential_fields[] = {
     CREDENTIAL("user", YAML_TEXT, user, .required = true),

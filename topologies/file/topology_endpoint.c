@@ -11,10 +11,7 @@ struct endpoint_section {
 };
 
 #define ENDPOINT(key, kind, member, ...)                                                           \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct endpoint_section, member),            \
-        __VA_ARGS__                                                                                \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct endpoint_section, member), __VA_ARGS__}
 
 const struct yaml_field topology_endpoint_fields[] = {
     ENDPOINT("hosts", YAML_TEXTS, hosts),

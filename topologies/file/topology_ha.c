@@ -17,9 +17,7 @@ struct ha_section {
 };
 
 #define HA_MEMBER(key, kind, member, ...)                                                          \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__      \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__}
 
 const struct yaml_field topology_ha_fields[] = {
     HA_MEMBER("manager", YAML_TEXT, manager, .required = true),

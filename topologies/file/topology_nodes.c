@@ -17,9 +17,7 @@ struct node_section {
 };
 
 #define NODE_MEMBER(key, kind, member, ...)                                                        \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct node_section, member), __VA_ARGS__    \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct node_section, member), __VA_ARGS__}
 
 const struct yaml_field topology_node_fields[] = {
     NODE_MEMBER("name", YAML_TEXT, node.name, .required = true),

@@ -18,9 +18,7 @@ struct loading {
 };
 
 #define MEMBER(key, kind, member, ...)                                                             \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct topology, member), __VA_ARGS__        \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct topology, member), __VA_ARGS__}
 
 extern const struct yaml_field topology_ha_fields[], topology_endpoint_fields[],
     topology_node_fields[], topology_connection_fields[], topology_action_fields[];

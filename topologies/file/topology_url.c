@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* A topology of a connection string: from the section `connection`, or from the command line. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -93,7 +94,7 @@ void topology_read_connection(struct loading *loading, const struct yaml_node *r
     struct section section = {0};
     struct error error = {0};
 
-    for (size_t i = 0; i < sizeof of_agents / sizeof of_agents[0]; i++)
+    for (size_t i = 0; i < countof(of_agents); i++)
         if (yaml_get(root, of_agents[i]) != NULL)
             yaml_complain(loading->errors, yaml_get(root, of_agents[i]),
                           "%s is for clusters with agents, and cannot be combined with connection",

@@ -4,6 +4,7 @@
 #include <fnmatch.h>
 #include <inttypes.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/param.h>
@@ -34,7 +35,7 @@ static const struct ha_driver *const drivers[] = {
 
 const struct ha_driver *ha_find(const char *name)
 {
-    for (size_t i = 0; i < sizeof drivers / sizeof drivers[0]; i++)
+    for (size_t i = 0; i < countof(drivers); i++)
         if (strcasecmp(drivers[i]->name, name) == 0)
             return drivers[i];
     return NULL;
@@ -74,9 +75,9 @@ enum status ha_inspect(struct ha *ha, struct arena *arena, struct error *err)
 
 const char *const *ha_names(void)
 {
-    static const char *names[sizeof drivers / sizeof drivers[0] + 1];
+    static const char *names[countof(drivers) + 1];
 
-    for (size_t i = 0; i < sizeof drivers / sizeof drivers[0]; i++)
+    for (size_t i = 0; i < countof(drivers); i++)
         names[i] = drivers[i]->name;
     return names;
 }
@@ -85,7 +86,7 @@ const char *ha_names_text(void)
 {
     static char text[128];
 
-    for (size_t i = 0, length = 0; i < sizeof drivers / sizeof drivers[0]; i++) {
+    for (size_t i = 0, length = 0; i < countof(drivers); i++) {
         snprintf(text + length, sizeof text - length, "%s%s", i > 0 ? ", " : "", drivers[i]->name);
         length = strlen(text);
     }

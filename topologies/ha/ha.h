@@ -155,28 +155,28 @@ bool ha_leaves_postgres_to_systemd(const struct ha_driver *driver);
 /* Does the manager rewrite this setting of PostgreSQL? */
 bool ha_owns_setting(const struct ha_driver *driver, const char *name);
 /* The driver's inspect(), where it has one. */
-MUST_CHECK enum status ha_inspect(struct ha *ha, struct arena *arena, struct error *err);
+enum status ha_inspect(struct ha *ha, struct arena *arena, struct error *err);
 /* The names of all drivers, up to NULL. */
 const char *const *ha_names(void);
 const char *ha_names_text(void); /* separated by commas */
 /* The parameters of postgres.state for a server that may take so long; NULL for 0. */
 json_t *ha_state_params(int64_t wait_ms);
 /* The common way to ask: postgres.state on all database nodes at once. Drivers use it for state. */
-MUST_CHECK enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
-                              struct error *err);
+enum status ha_ask(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
+                   struct error *err);
 /* The driver's state(), repeated for up to HA_LATE_MS while ha_awaits_answer(). */
 enum { HA_LATE_MS = 30000 };
-MUST_CHECK enum status ha_await(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
-                                struct error *err);
+enum status ha_await(struct ha *ha, struct arena *arena, struct ha_state *ret_state,
+                     struct error *err);
 /* Let a standby that runs follow this primary, which gets a slot for it. */
-MUST_CHECK enum status ha_follow(struct cluster *cluster, const struct topology_node *standby,
-                                 const struct topology_node *primary, struct error *err);
+enum status ha_follow(struct cluster *cluster, const struct topology_node *standby,
+                      const struct topology_node *primary, struct error *err);
 /* Kills the member's server through its agent. */
-MUST_CHECK enum status ha_kill_server(struct cluster *cluster, const struct topology_node *node,
-                                      struct error *err);
+enum status ha_kill_server(struct cluster *cluster, const struct topology_node *node,
+                           struct error *err);
 /* The same, and marks its data: as kept on that timeline, or with 0 as given up. */
-MUST_CHECK enum status ha_keep_member(struct cluster *cluster, const struct topology_node *node,
-                                      uint32_t timeline, struct error *err);
+enum status ha_keep_member(struct cluster *cluster, const struct topology_node *node,
+                           uint32_t timeline, struct error *err);
 /* The member that has the mark of postgres.keep, unless the cluster was repaired without it. */
 const struct ha_member *ha_kept_member(const struct ha_state *state);
 /* Another member whose data may be newer than that of `kept`, or NULL. */

@@ -46,8 +46,8 @@ struct ha_state {
 /* The parts of ha_ask(), for a caller that must not block. */
 struct ha_state ha_list_members(const struct topology *topology, struct arena *arena);
 /* STATUS_PROTOCOL names what the reply of a server that answered lacks; the member is unchanged. */
-MUST_CHECK enum status ha_read_member(struct arena *arena, const json_t *reply,
-                                      struct ha_member *member, struct error *err);
+enum status ha_read_member(struct arena *arena, const json_t *reply, struct ha_member *member,
+                           struct error *err);
 const struct ha_member *ha_find_primary(struct ha_state *state);
 /* Its agent or its server has neither answered nor refused in time: it is unknown, not down. */
 bool ha_late(const struct ha_member *member);

@@ -13,7 +13,6 @@
 #ifndef ORDEAL_TOPOLOGIES_HA_QUORUM_H
 #define ORDEAL_TOPOLOGIES_HA_QUORUM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -35,8 +34,8 @@ struct quorum_set {
 };
 
 /* STATUS_INVALID with the column; `setting` NULL counts as empty. */
-MUST_CHECK enum status quorum_parse(struct arena *arena, const char *setting,
-                                    struct quorum_set *ret_set, struct error *err);
+enum status quorum_parse(struct arena *arena, const char *setting, struct quorum_set *ret_set,
+                         struct error *err);
 /* Does the set name this standby? A wildcard names every one. */
 bool quorum_names(const struct quorum_set *set, const char *standby);
 /* A name that stands twice, or NULL. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/ha/role_text.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/pg/fork_failure.h"
@@ -27,7 +28,7 @@ const char *role_text_of_node(const struct topology_node *node)
                  {ROLE_DCS, "dcs"},
                  {ROLE_POWER, "power"}};
 
-    for (size_t i = 0; i < sizeof roles / sizeof roles[0]; i++)
+    for (size_t i = 0; i < countof(roles); i++)
         if ((node->roles & roles[i].role) != 0)
             return roles[i].text;
     return "other";

@@ -3,7 +3,6 @@
 #define ORDEAL_TOPOLOGIES_HA_SETTINGS_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 /* What the manager's own configuration means for a run. All zero where nothing is known. */

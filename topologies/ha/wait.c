@@ -9,6 +9,7 @@
 #include "topologies/ha/wait.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -141,7 +142,7 @@ static struct measures measure_member(struct arena *arena, const struct ha_membe
 /* A new mark has the value 0. Names beyond the table's size share its last one. */
 static struct ha_mark *find_mark(struct ha_marks *marks, const char *name, bool *ret_new)
 {
-    struct ha_mark *mark = marks->items, *last = mark + sizeof marks->items / sizeof *mark - 1;
+    struct ha_mark *mark = marks->items, *last = mark + countof(marks->items) - 1;
 
     while (mark < last && mark->name[0] != '\0' && strcmp(mark->name, name) != 0)
         mark++;

@@ -11,10 +11,10 @@
 struct watch;
 
 /* These four are the driver's functions of the same names. */
-MUST_CHECK enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *err);
-MUST_CHECK enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err);
-MUST_CHECK enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_ns,
-                                     struct error *err);
+enum status watch_begin(struct ha *ha, struct watch **ret_watch, struct error *err);
+enum status watch_attend(struct ha *ha, struct watch *watch, struct error *err);
+enum status watch_recover(struct ha *ha, struct watch *watch, int64_t deadline_ns,
+                          struct error *err);
 void watch_free(struct watch *watch);
 /* The last node that was seen as the only primary, or NULL. */
 const struct topology_node *watch_primary(const struct watch *watch);

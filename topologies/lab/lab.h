@@ -11,7 +11,6 @@
 #define ORDEAL_TOPOLOGIES_LAB_LAB_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -130,14 +129,14 @@ struct lab_choice {
 };
 
 /* Everything wrong is in `errors`, the status is STATUS_INVALID then. */
-MUST_CHECK enum status lab_spec_load(struct arena *arena, const char *path,
-                                     struct lab_choice choice, struct lab_spec **ret_spec,
-                                     struct yaml_errors *errors, struct error *err);
+enum status lab_spec_load(struct arena *arena, const char *path, struct lab_choice choice,
+                          struct lab_spec **ret_spec, struct yaml_errors *errors,
+                          struct error *err);
 /* The same for a file that is loaded already. The result is of no use after an error. */
 struct lab_spec *lab_spec_read(struct arena *arena, const char *path, const struct yaml_node *root,
                                const char *manager, struct yaml_errors *errors);
 extern const struct yaml_field lab_file_fields[];
-MUST_CHECK enum status lab_check_name(const char *name, struct error *err);
+enum status lab_check_name(const char *name, struct error *err);
 const struct lab_node *lab_spec_node(const struct lab_spec *spec, const char *name);
 const struct lab_node *lab_first(const struct lab_spec *spec, enum topology_role role);
 size_t lab_count(const struct lab_spec *spec, enum topology_role role);
@@ -162,35 +161,34 @@ struct lab_programs {
  * STATUS_UNSUPPORTED: nothing was changed. After any other failure, and after SIGINT or SIGTERM
  * (STATUS_ABORTED), what was begun is taken down again.
  */
-MUST_CHECK enum status lab_up(const struct lab_spec *spec, const struct lab_programs *programs,
-                              int64_t started_ns, struct error *err);
+enum status lab_up(const struct lab_spec *spec, const struct lab_programs *programs,
+                   int64_t started_ns, struct error *err);
 /* Take a lab down, whatever is left of it. `ret_was_up`: there was something. */
-MUST_CHECK enum status lab_down(const char *name, bool *ret_was_up, struct error *err);
+enum status lab_down(const char *name, bool *ret_was_up, struct error *err);
 /* What `lab status` shows, as JSON; see docs/lab.md. */
-MUST_CHECK enum status lab_status(const char *name, json_t **ret_status, struct error *err);
+enum status lab_status(const char *name, json_t **ret_status, struct error *err);
 /*
  * word: off, cut, on. Returns when the node is off (or has booted). off and cut happen at the
  * instant at_ns of the host's boot time, at once when that has passed.
  */
-MUST_CHECK enum status lab_power(const char *name, const char *node, const char *word,
-                                 int64_t at_ns, struct error *err);
+enum status lab_power(const char *name, const char *node, const char *word, int64_t at_ns,
+                      struct error *err);
 /* Run argv in a node (or in the switch: the power node), on this terminal. */
-MUST_CHECK enum status lab_exec(const char *name, const char *node, const char *const *argv,
-                                int *ret_exit_code, struct error *err);
+enum status lab_exec(const char *name, const char *node, const char *const *argv,
+                     int *ret_exit_code, struct error *err);
 
 /* Names of the labs that are up (or of all that left a state folder), sorted. */
-MUST_CHECK enum status lab_list(struct arena *arena, bool only_up, const char ***ret_names,
-                                size_t *ret_count, struct error *err);
+enum status lab_list(struct arena *arena, bool only_up, const char ***ret_names, size_t *ret_count,
+                     struct error *err);
 /*
  * Is this the topology of a lab that is up, or a copy of it? A file can claim that, so its nodes
  * must also be reached through the lab's own network, which leads nowhere else.
  */
 bool lab_owns(const struct topology *topology);
 /* The lab that is up, if there is exactly one: STATUS_NOT_FOUND or STATUS_CONFLICT otherwise. */
-MUST_CHECK enum status lab_find_up(struct arena *arena, const char **ret_topology_path,
-                                   struct error *err);
+enum status lab_find_up(struct arena *arena, const char **ret_topology_path, struct error *err);
 /* The only lab of lab_list(); a hint says what to do when there is none or several. */
-MUST_CHECK enum status lab_find_name(struct arena *arena, bool only_up, const char **ret_name,
-                                     struct error *err);
+enum status lab_find_name(struct arena *arena, bool only_up, const char **ret_name,
+                          struct error *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/programs.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -23,14 +24,14 @@ const char *lab_postgres_find(struct arena *arena, int version)
 {
     const char *bin = NULL;
 
-    for (size_t i = 0; bin == NULL && i < sizeof prefixes / sizeof prefixes[0]; i++)
+    for (size_t i = 0; bin == NULL && i < countof(prefixes); i++)
         bin = server_directory(arena, prefixes[i], version);
     return bin;
 }
 
 int lab_postgres_default(struct arena *arena)
 {
-    for (size_t i = 0; i < sizeof prefixes / sizeof prefixes[0]; i++)
+    for (size_t i = 0; i < countof(prefixes); i++)
         for (int version = PG_NEWEST_VALID; version >= PG_OLDEST; version--)
             if (server_directory(arena, prefixes[i], version) != NULL)
                 return version;

@@ -10,13 +10,12 @@ const char *lab_postgres_find(struct arena *arena, int version);
 /* The newest major version among the host's packages, else among those of make; 0 without any. */
 int lab_postgres_default(struct arena *arena);
 /* --postgres: replaces the lab file's version, and its `bin` if that may be of another version. */
-MUST_CHECK enum status lab_postgres_choose(struct arena *arena, struct lab_spec *spec,
-                                           const char *version, struct error *err);
+enum status lab_postgres_choose(struct arena *arena, struct lab_spec *spec, const char *version,
+                                struct error *err);
 /* --upgrade-to */
-MUST_CHECK enum status lab_postgres_choose_upgrade(struct arena *arena, struct lab_spec *spec,
-                                                   const char *version, struct error *err);
-MUST_CHECK enum status lab_manager_choose(struct lab_spec *spec, const char *version,
-                                          struct error *err);
+enum status lab_postgres_choose_upgrade(struct arena *arena, struct lab_spec *spec,
+                                        const char *version, struct error *err);
+enum status lab_manager_choose(struct lab_spec *spec, const char *version, struct error *err);
 /* Of a lab with a daemon: the target of make that installs it, and its command. */
 const char *lab_manager_package(struct arena *arena, const struct lab_spec *spec);
 const char *const *lab_manager_argv(struct arena *arena, const struct lab_spec *spec);

@@ -22,7 +22,7 @@ enum {
     KEPT_BACKUPS = 7,
 };
 
-#define MIB (INT64_C(1024) * 1024)
+static constexpr int64_t MIB = INT64_C(1024) * 1024;
 
 struct sections {
     const char *schema, *name;
@@ -31,9 +31,7 @@ struct sections {
 };
 
 #define FIELD(of, key, kind, member, ...)                                                          \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(of, member), __VA_ARGS__                     \
-    }
+    {.name = key, .type = kind, .offset = offsetof(of, member), __VA_ARGS__}
 
 #define SPEC_FIELD(...) FIELD(struct lab_spec, __VA_ARGS__)
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/spec_ha.h"
 
+#include <stdcountof.h>
 #include <stddef.h>
 #include <string.h>
 
@@ -14,9 +15,7 @@ struct ha_section {
 };
 
 #define FIELD(key, kind, member, ...)                                                              \
-    {                                                                                              \
-        .name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__      \
-    }
+    {.name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__}
 
 const struct yaml_field lab_ha_fields[] = {
     FIELD("manager", YAML_TEXT, spec.ha.manager),
@@ -61,7 +60,7 @@ static bool zone_has_dcs(const struct lab_spec *spec, const char *zone)
 static void place_dcs(struct lab_spec *spec)
 {
     static const unsigned order[] = {ROLE_DATABASE, ALL_BUT_POWER, ALL_BUT_POWER};
-    enum { PASSES = sizeof order / sizeof order[0] };
+    enum { PASSES = countof(order) };
 
     for (size_t pass = 0; pass < PASSES; pass++)
         for (size_t i = 0; i < spec->node_count && lab_count(spec, ROLE_DCS) < ETCD_MEMBERS; i++) {
@@ -96,7 +95,7 @@ static void refuse_idle_keys(const struct yaml_node *section, const char *title,
                                        "detect"};
     const struct yaml_node *settings = yaml_get(section, "settings");
 
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+    for (size_t i = 0; i < countof(keys); i++)
         if (yaml_get(section, keys[i]) != NULL)
             yaml_complain(errors, yaml_get(section, keys[i]), "%s cannot be used with %s", keys[i],
                           title);

@@ -9,7 +9,7 @@
 struct lab_settings lab_read_settings(struct arena *arena, const struct yaml_node *mapping,
                                       const char *program, struct yaml_errors *errors);
 /* Of the command line; NULL is allowed. */
-MUST_CHECK enum status lab_check_manager(const char *manager, struct error *err);
+enum status lab_check_manager(const char *manager, struct error *err);
 /* After the promise and the nodes. `manager` replaces the file's unless it is NULL. */
 void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *manager,
                  struct lab_spec *spec, struct yaml_errors *errors);

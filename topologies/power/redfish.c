@@ -2,6 +2,7 @@
 #include "topologies/power/redfish.h"
 
 #include <openssl/evp.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -272,7 +273,7 @@ static enum status reach(struct action *action, struct error *err)
 enum status redfish_power(const struct redfish *redfish, const char *word, int64_t deadline_ns,
                           struct error *err)
 {
-    size_t i = 0, count = sizeof words / sizeof words[0];
+    size_t i = 0, count = countof(words);
 
     while (i < count && strcmp(words[i].word, word) != 0)
         i++;

@@ -18,7 +18,7 @@
  * `word`: off, cut or on. Returns when the machine is in that state, at once when it is already. A
  * forced power-off writes nothing, so that off and cut are the same here.
  */
-MUST_CHECK enum status redfish_power(const struct redfish *redfish, const char *word,
-                                     int64_t deadline_ns, struct error *err);
+enum status redfish_power(const struct redfish *redfish, const char *word, int64_t deadline_ns,
+                          struct error *err);
 
 #endif

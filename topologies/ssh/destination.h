@@ -14,9 +14,8 @@ struct ssh_destination {
 };
 
 /* Refuses what ssh could take for an option, or a shell for anything but a word. */
-MUST_CHECK enum status ssh_destination_parse(struct arena *arena, const char *text,
-                                             struct ssh_destination *ret_destination,
-                                             struct error *err);
+enum status ssh_destination_parse(struct arena *arena, const char *text,
+                                  struct ssh_destination *ret_destination, struct error *err);
 bool ssh_user_is_valid(const char *user);
 
 #endif

@@ -13,7 +13,7 @@ struct memory_file {
     const char *path;
 };
 
-MUST_CHECK enum status memory_file_new(struct arena *arena, const char *text,
-                                       const struct memory_file **ret_file, struct error *err);
+enum status memory_file_new(struct arena *arena, const char *text,
+                            const struct memory_file **ret_file, struct error *err);
 
 #endif

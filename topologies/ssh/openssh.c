@@ -5,6 +5,7 @@
  * then includes the user's and the system's files, and ends with defaults.
  */
 #include <pwd.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -80,7 +81,7 @@ static void put_defaults(struct buffer *text, const struct ssh_client *client)
               ssh_home_file(arena, "known_hosts2"));
     /* Naming a key turns off the default keys, which a jump host may need. */
     if (client->options.key != NULL ? may_jump : home_is_moved(arena))
-        for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++)
+        for (size_t i = 0; i < countof(keys); i++)
             put_files(text, "IdentityFile", ssh_home_file(arena, keys[i]), NULL);
 }
 

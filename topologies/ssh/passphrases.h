@@ -11,7 +11,7 @@
 #include "lib/base/error.h"
 
 /* Creates the file at the first call, with the passphrase from the environment. */
-MUST_CHECK enum status passphrases_open(const char **ret_path, struct error *err);
+enum status passphrases_open(const char **ret_path, struct error *err);
 /* How many have been typed. */
 size_t passphrases_count(void);
 /*

@@ -51,7 +51,6 @@ struct remote_command {
 /* All at the same time; no two may have the same remote. */
 void remote_run_all(struct arena *arena, struct remote_command *commands, size_t count);
 /* One command; copies its error to `err`. */
-MUST_CHECK enum status remote_run(struct arena *arena, struct remote_command *command,
-                                  struct error *err);
+enum status remote_run(struct arena *arena, struct remote_command *command, struct error *err);
 
 #endif

@@ -33,7 +33,7 @@ void link_wait(struct remote *const *remotes, size_t count);
  * Sends and receives what it can without blocking. STATUS_UNREACHABLE: the stream is closed;
  * STATUS_TIMEOUT; STATUS_PROTOCOL: too much was received.
  */
-MUST_CHECK enum status link_transfer(struct remote *remote);
+enum status link_transfer(struct remote *remote);
 /* The last line of a text that is not blank, without control characters; "" if there is none. */
 const char *link_last_line(struct arena *arena, const char *text, size_t length);
 

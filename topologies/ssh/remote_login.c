@@ -3,12 +3,15 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
-#include "lib/base/embed.h"
 #include "topologies/ssh/remote_link.h"
 #include "topologies/ssh/ssh_client.h"
 
-EMBED_TEXT(remote_become_root_script, "topologies/ssh/become_root.sh");
-EMBED_TEXT(remote_serve_script, "topologies/ssh/serve.sh");
+static const char remote_become_root_script[] = {
+#embed "become_root.sh"
+    , 0};
+static const char remote_serve_script[] = {
+#embed "serve.sh"
+    , 0};
 
 /* By default, sshd on a jump host begins to drop connections when ten are not yet authenticated. */
 enum { LOGIN_TIMEOUT_MS = 45000, LOGINS_AT_ONCE = 8 };

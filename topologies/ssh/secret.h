@@ -3,8 +3,6 @@
 #ifndef ORDEAL_TOPOLOGIES_SSH_SECRET_H
 #define ORDEAL_TOPOLOGIES_SSH_SECRET_H
 
-#include <stdbool.h>
-
 enum { SECRET_SIZE = 1024 };
 
 enum secret_kind { SECRET_PASSPHRASE, SECRET_SUDO_PASSWORD, SECRET_KINDS };

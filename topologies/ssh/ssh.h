@@ -18,8 +18,8 @@ struct ssh_client;
  * Checks the options and asks for the key's passphrase if one is needed, so that ssh_start() never
  * prompts. Failing to get one is reported by the logins that need it.
  */
-MUST_CHECK enum status ssh_client_new(struct arena *arena, const struct topology_ssh *options,
-                                      struct ssh_client **ret_client, struct error *err);
+enum status ssh_client_new(struct arena *arena, const struct topology_ssh *options,
+                           struct ssh_client **ret_client, struct error *err);
 
 enum { SSH_DESTINATION_SIZE = 512 };
 
@@ -37,11 +37,10 @@ struct ssh_stream {
  * Starts the login to "[USER@]HOST[:PORT]" and returns at once. The user's login shell runs
  * `command`; its startup files may write to the stream first. A failed login closes the stream.
  */
-MUST_CHECK enum status ssh_start(struct ssh_client *client, const char *destination,
-                                 const char *command, struct ssh_stream *ret_stream,
-                                 struct error *err);
+enum status ssh_start(struct ssh_client *client, const char *destination, const char *command,
+                      struct ssh_stream *ret_stream, struct error *err);
 /* Why the stream was closed, with a hint: an unknown host key, a refused login, no route. */
-enum status ssh_failure(struct ssh_stream *stream, struct error *err);
+stored_status ssh_failure(struct ssh_stream *stream, struct error *err);
 /*
  * If the stream was closed for want of a passphrase that ssh_client_new() could not foresee, asks
  * for it on the terminal. True if the login is worth starting again.

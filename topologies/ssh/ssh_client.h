@@ -23,7 +23,7 @@ struct ssh_client {
 };
 
 /* Fills user_config, config_copy and config. */
-MUST_CHECK enum status openssh_configure(struct ssh_client *client, struct error *err);
+enum status openssh_configure(struct ssh_client *client, struct error *err);
 /* The error for a system without ssh; `reason` says what needs it. */
 enum status ssh_openssh_missing(const char *reason, struct error *err);
 /* The key for whose missing passphrase the login failed, or NULL. */

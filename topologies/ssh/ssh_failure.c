@@ -2,6 +2,7 @@
 /* Turns the log of ssh or ordeal-ssh into one error with a hint. */
 #include <ctype.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -59,7 +60,7 @@ static bool is_routine(const char *line)
         "debug",   SSH_LOG_AUTHENTICATED, "Transferred: ",  "Bytes per second",
         "OpenSSH", "no such identity",    "Killed by sign", "Connection closed by UNKNOWN"};
 
-    for (size_t i = 0; i < sizeof starts / sizeof starts[0]; i++)
+    for (size_t i = 0; i < countof(starts); i++)
         if (text_starts_with(line, starts[i]))
             return true;
     return line[0] == '\0';
@@ -79,7 +80,7 @@ static void begin_hop(struct hop *hop, char *text)
 
 static void match_phrases(struct hop *hop, const char *line)
 {
-    for (size_t i = 0; i < sizeof phrases / sizeof phrases[0]; i++) {
+    for (size_t i = 0; i < countof(phrases); i++) {
         const char *found = strstr(line, phrases[i].text);
         const char **field = (const char **) (void *) ((char *) hop + phrases[i].field);
 
@@ -253,8 +254,8 @@ static bool was_rejected(const struct hop *hop)
     return cause != NULL && strstr(cause, "Connection refused") != NULL;
 }
 
-static enum status connection_error(const char *destination, const struct hop *hop,
-                                    struct error *err)
+static stored_status connection_error(const char *destination, const struct hop *hop,
+                                      struct error *err)
 {
     if (hop->unresolved != NULL) {
         error_set(err, STATUS_UNREACHABLE, "could not resolve host name %s", hop->unresolved);
@@ -278,7 +279,7 @@ static enum status connection_error(const char *destination, const struct hop *h
                      "such as `ufw limit ssh`, ends after 30 s without a connection.");
 }
 
-enum status ssh_failure(struct ssh_stream *stream, struct error *err)
+stored_status ssh_failure(struct ssh_stream *stream, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct hop hop = read_log(arena, stream);

@@ -10,8 +10,7 @@ enum fetch_retries {
     FETCH_ONE_RETRY    /* STATUS_TIMEOUT when a retry ends in the same error */
 };
 
-MUST_CHECK enum status backup_fetch(const struct session *session, const char *const *argv,
-                                    enum fetch_retries retries, int64_t deadline_ns,
-                                    struct error *err);
+enum status backup_fetch(const struct session *session, const char *const *argv,
+                         enum fetch_retries retries, int64_t deadline_ns, struct error *err);
 
 #endif

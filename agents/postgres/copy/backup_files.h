@@ -25,9 +25,8 @@ struct backup_files {
 };
 
 /* `argv` is the command that fetches the backup. */
-MUST_CHECK enum status backup_files_check_stored(struct backup_files *files,
-                                                 const char *const *argv, struct error *err);
-MUST_CHECK enum status backup_files_check_fetched(const struct backup_files *files,
-                                                  struct error *err);
+enum status backup_files_check_stored(struct backup_files *files, const char *const *argv,
+                                      struct error *err);
+enum status backup_files_check_fetched(const struct backup_files *files, struct error *err);
 
 #endif

@@ -10,7 +10,7 @@
 #include "agents/core/session.h"
 
 /* Finishes the recovery of a server that was killed. No client can reach it over the network. */
-MUST_CHECK enum status clean_shutdown(const struct session *session, int64_t stall_ms,
-                                      int64_t deadline_ns, struct error *err);
+enum status clean_shutdown(const struct session *session, int64_t stall_ms, int64_t deadline_ns,
+                           struct error *err);
 
 #endif

@@ -27,19 +27,19 @@ struct data_layout {
 };
 
 /* What is on disk, completed by what was recorded. */
-MUST_CHECK enum status data_layout_read(struct arena *arena, const struct session *session,
-                                        struct data_layout *ret_layout, struct error *err);
-MUST_CHECK enum status data_layout_record(const struct data_layout *layout, struct error *err);
+enum status data_layout_read(struct arena *arena, const struct session *session,
+                             struct data_layout *ret_layout, struct error *err);
+enum status data_layout_record(const struct data_layout *layout, struct error *err);
 /* The spool has a record, and the member has no data: `ordeal recover RUN` will need it. */
 bool data_layout_is_needed(const struct session *session);
 /* Reads and records it anew. `named`: the files that the server's settings name. */
-MUST_CHECK enum status data_layout_survey(struct arena *arena, const struct session *session,
-                                          const json_t *named, struct data_layout *ret_layout,
-                                          struct error *err);
+enum status data_layout_survey(struct arena *arena, const struct session *session,
+                               const json_t *named, struct data_layout *ret_layout,
+                               struct error *err);
 /* Refuses while a volume is not mounted. Creates the directories that an erased volume lacks. */
-MUST_CHECK enum status data_layout_prepare(const struct data_layout *layout, struct error *err);
+enum status data_layout_prepare(const struct data_layout *layout, struct error *err);
 /* As the owner. */
-MUST_CHECK enum status data_layout_relink(const struct data_layout *layout, struct error *err);
+enum status data_layout_relink(const struct data_layout *layout, struct error *err);
 
 /* Is this entry of a tablespace's location the server's? */
 bool data_layout_owns_in_tablespace(const struct data_layout *layout, const char *name);

@@ -10,11 +10,11 @@
 #include "agents/postgres/copy/data_layout.h"
 
 /* As the owner: moves that entry of a new copy into the data directory. */
-MUST_CHECK enum status other_files_install(const struct data_layout *layout, const char *staging,
-                                           const char *name, struct error *err);
+enum status other_files_install(const struct data_layout *layout, const char *staging,
+                                const char *name, struct error *err);
 /* pg_rewind would delete or overwrite them: moves them into a directory beside the data. */
-MUST_CHECK enum status other_files_set_aside(const struct data_layout *layout, struct error *err);
+enum status other_files_set_aside(const struct data_layout *layout, struct error *err);
 /* Also those of an attempt that was interrupted. */
-MUST_CHECK enum status other_files_put_back(const struct data_layout *layout, struct error *err);
+enum status other_files_put_back(const struct data_layout *layout, struct error *err);
 
 #endif

@@ -11,12 +11,12 @@
 
 /* For a data directory that may be erased: copies them to the spool, where no request reads them.
  */
-MUST_CHECK enum status own_files_save(const struct data_layout *layout, struct error *err);
+enum status own_files_save(const struct data_layout *layout, struct error *err);
 /* From the data directory, or else as they were saved. What an earlier attempt kept wins. */
-MUST_CHECK enum status own_files_keep(const struct data_layout *layout, struct error *err);
+enum status own_files_keep(const struct data_layout *layout, struct error *err);
 /* pg_rewind fails on links and read-only files: puts plain, writable ones in their place. */
-MUST_CHECK enum status own_files_make_plain(const struct data_layout *layout, struct error *err);
+enum status own_files_make_plain(const struct data_layout *layout, struct error *err);
 /* Also removes the kept copies, and the *.conf files that only the source has. */
-MUST_CHECK enum status own_files_restore(const struct data_layout *layout, struct error *err);
+enum status own_files_restore(const struct data_layout *layout, struct error *err);
 
 #endif

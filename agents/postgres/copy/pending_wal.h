@@ -22,9 +22,9 @@ struct wal_push {
  * After STATUS_OK the data directory may be overwritten. STATUS_EXISTS: it still has the only copy
  * of some files.
  */
-MUST_CHECK enum status pending_wal_save(struct arena *arena, const struct session *session,
-                                        struct wal_push push, int64_t deadline_ns,
-                                        struct pending_wal *ret_wal, struct error *err);
+enum status pending_wal_save(struct arena *arena, const struct session *session,
+                             struct wal_push push, int64_t deadline_ns, struct pending_wal *ret_wal,
+                             struct error *err);
 /* Archives one file of pg_wal in the same way, whatever its status is. The server may be running.
  */
 bool pending_wal_push(const struct session *session, struct wal_push push, const char *name,

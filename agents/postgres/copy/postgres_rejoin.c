@@ -4,6 +4,7 @@
  * standby. Both leave the server stopped, with the node's own configuration, a standby.signal, the
  * primary as its source and no slots of its own.
  */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -133,14 +134,14 @@ static enum status require_configuration(const struct rejoin *rejoin, struct err
                                         "wal_level",
                                         " must be "};
 
-    for (size_t i = 0; i < sizeof trials / sizeof trials[0]; i++) {
+    for (size_t i = 0; i < countof(trials); i++) {
         OWNED_RESULT struct process_result result = {0};
         const char *fatal = postgres_run(session, trials[i], NULL, rejoin->call->deadline_ns,
                                          &result, NULL) == STATUS_FAILED
                                 ? strstr(buffer_text(&result.errors), "FATAL:  ")
                                 : NULL;
 
-        for (size_t j = 0; fatal != NULL && j < sizeof signs / sizeof signs[0]; j++)
+        for (size_t j = 0; fatal != NULL && j < countof(signs); j++)
             if (strstr(fatal, signs[j]) != NULL && strstr(fatal, "pre-existing") == NULL)
                 return error_set(
                     err, STATUS_REFUSED,
@@ -389,7 +390,7 @@ static enum status run_basebackup(void *argument, struct error *err)
         "--checkpoint=fast",
         arena_printf(arena, "--slot=%s", rejoin->slot),
         "--no-password"};
-    size_t count = sizeof fixed / sizeof fixed[0];
+    size_t count = countof(fixed);
     const char **argv =
         arena_array(arena, count + json_object_size(rejoin->layout.tablespaces) + 2, sizeof *argv);
 
@@ -449,7 +450,7 @@ static enum status remove_leftovers(const struct rejoin *rejoin, struct error *e
     static const char *const endings[] = {"ordeal-new", "ordeal-old"};
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; status == STATUS_OK && i < sizeof endings / sizeof endings[0]; i++) {
+    for (size_t i = 0; status == STATUS_OK && i < countof(endings); i++) {
         const char *path =
             arena_printf(rejoin->arena, "%s.%s", rejoin->session->database.data, endings[i]);
 

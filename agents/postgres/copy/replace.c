@@ -21,7 +21,7 @@
 #include "lib/data/json.h"
 #include "lib/data/list.h"
 
-#define MIB INT64_C(1048576)
+static constexpr int64_t MIB = 1048576;
 
 /* A directory that receives some of the copy. */
 struct part {
@@ -238,10 +238,8 @@ static enum status give_up_old(const struct work *work, struct error *err)
 
 /* ---- before anything is deleted ---- */
 
-static enum status remove_staging(const struct work *work, const struct part *part,
-                                  struct error *err)
+static enum status remove_staging(const struct work *, const struct part *part, struct error *err)
 {
-    (void) work;
     return part->staging != NULL ? tree_remove(part->staging, err) : STATUS_OK;
 }
 
@@ -413,10 +411,8 @@ static enum status install(const struct work *work, const struct part *part, str
     return status;
 }
 
-static enum status create_staging(const struct work *work, const struct part *part,
-                                  struct error *err)
+static enum status create_staging(const struct work *, const struct part *part, struct error *err)
 {
-    (void) work;
     return part->kind == PART_DATA ? tree_create(part->staging, err) : STATUS_OK;
 }
 

@@ -35,9 +35,9 @@ const char *const *replace_fetch_argv(const struct data_layout *layout, struct t
  * if the copy alone does not. From the first deletion until replace_finish(), the member counts as
  * having no data.
  */
-MUST_CHECK enum status replace_data(const struct replacement *replacement, struct error *err);
+enum status replace_data(const struct replacement *replacement, struct error *err);
 /* Only the deletion of the old data; a later replace_data() brings the member back. */
-MUST_CHECK enum status replace_give_up(const struct data_layout *layout, struct error *err);
-MUST_CHECK enum status replace_finish(const struct session *session, struct error *err);
+enum status replace_give_up(const struct data_layout *layout, struct error *err);
+enum status replace_finish(const struct session *session, struct error *err);
 
 #endif

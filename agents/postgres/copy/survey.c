@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The part of the preflight that records what a rebuild of this member would need. */
 #include <limits.h>
+#include <stdcountof.h>
 
 #include "agents/postgres/copy/own_files.h"
 #include "agents/postgres/copy/tree.h"
@@ -31,7 +32,7 @@ static json_t *main_links(const struct data_layout *layout)
     const char *paths[] = {data, tree_path(layout->arena, data, "pg_wal")};
     json_t *links = json_array();
 
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+    for (size_t i = 0; i < countof(paths); i++)
         if (tree_link(layout->arena, paths[i]) != NULL)
             json_array_append_new(links, json_string(paths[i]));
     return links;

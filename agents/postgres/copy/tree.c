@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,7 +32,7 @@ enum status acting_begin(const struct session *session, struct acting *acting, s
     if (status != STATUS_OK || geteuid() != 0)
         return status;
     acting->gid = getegid();
-    acting->group_count = getgroups(sizeof acting->groups / sizeof(gid_t), acting->groups);
+    acting->group_count = getgroups(countof(acting->groups), acting->groups);
     acting->changed =
         acting->group_count >= 0 && prctl(PR_GET_PDEATHSIG, &acting->death_signal) == 0;
     if (!acting->changed || initgroups(session->database.owner, gid) != 0 || setegid(gid) != 0 ||
@@ -72,9 +73,7 @@ enum status tree_list(struct arena *arena, const char *directory, const char *co
 const char *const *tree_names(struct arena *arena, const char *directory)
 {
     const char *const *names;
-    enum status ignored = tree_list(arena, directory, &names, NULL);
-
-    (void) ignored;
+    (void) tree_list(arena, directory, &names, NULL);
     return names;
 }
 

@@ -20,8 +20,7 @@ struct acting {
 };
 
 /* Takes the owner's effective user and groups until acting_end(). Start no program meanwhile. */
-MUST_CHECK enum status acting_begin(const struct session *session, struct acting *acting,
-                                    struct error *err);
+enum status acting_begin(const struct session *session, struct acting *acting, struct error *err);
 void acting_end(struct acting *acting);
 #define OWNED_ACTING __attribute__((cleanup(acting_end)))
 
@@ -29,8 +28,8 @@ void acting_end(struct acting *acting);
 
 const char *tree_path(struct arena *arena, const char *directory, const char *name);
 /* The entries without . and .., up to NULL. */
-MUST_CHECK enum status tree_list(struct arena *arena, const char *directory,
-                                 const char *const **ret_names, struct error *err);
+enum status tree_list(struct arena *arena, const char *directory, const char *const **ret_names,
+                      struct error *err);
 /* The same, with none if the directory cannot be read. */
 const char *const *tree_names(struct arena *arena, const char *directory);
 /* S_IFDIR, S_IFLNK ..., or 0 if there is no such entry. */
@@ -45,19 +44,19 @@ bool tree_is_mount_point(const char *path);
 int64_t tree_bytes(const char *path);
 
 /* Follows no link, and leaves mount points with their contents. Fine if there is no such entry. */
-MUST_CHECK enum status tree_remove(const char *path, struct error *err);
+enum status tree_remove(const char *path, struct error *err);
 /* Replaces `to` with a synced copy of an open file, which may be another user's. */
-MUST_CHECK enum status tree_write(int source, const char *to, struct error *err);
+enum status tree_write(int source, const char *to, struct error *err);
 /* Merges directories and replaces all else. The copy is synced. */
-MUST_CHECK enum status tree_copy(const char *from, const char *to, struct error *err);
+enum status tree_copy(const char *from, const char *to, struct error *err);
 /* Likewise, with hard links where that is possible: only one of the two trees may be changed. */
-MUST_CHECK enum status tree_share(const char *from, const char *to, struct error *err);
+enum status tree_share(const char *from, const char *to, struct error *err);
 /* Likewise, by renaming where that is possible. `to` may be a link to a directory. */
-MUST_CHECK enum status tree_move(const char *from, const char *to, struct error *err);
-MUST_CHECK enum status tree_sync(const char *directory, struct error *err);
+enum status tree_move(const char *from, const char *to, struct error *err);
+enum status tree_sync(const char *directory, struct error *err);
 /* Creates a directory and its parents; fine if it exists. */
-MUST_CHECK enum status tree_create(const char *directory, struct error *err);
+enum status tree_create(const char *directory, struct error *err);
 /* Makes `path` a symbolic link with that text, whatever it was. */
-MUST_CHECK enum status tree_set_link(const char *path, const char *text, struct error *err);
+enum status tree_set_link(const char *path, const char *text, struct error *err);
 
 #endif

@@ -16,19 +16,18 @@ struct fetch_command {
 };
 
 /* `path` must not exist. STATUS_NOT_FOUND: the archiver says that it has no such file. */
-MUST_CHECK enum status wal_fetch(const struct session *session, struct fetch_command command,
-                                 const char *name, const char *path, int64_t deadline_ns,
-                                 struct process_result *ret_result, struct error *err);
+enum status wal_fetch(const struct session *session, struct fetch_command command, const char *name,
+                      const char *path, int64_t deadline_ns, struct process_result *ret_result,
+                      struct error *err);
 /*
  * Puts the history files that follow `*timeline` into pg_wal, and advances it to the last of them.
  * PostgreSQL looks there when its restore_command fails, so it cannot choose such a timeline again.
  */
-MUST_CHECK enum status wal_fetch_histories(const struct session *session,
-                                           struct fetch_command command, int64_t deadline_ns,
-                                           uint32_t *timeline, struct error *err);
+enum status wal_fetch_histories(const struct session *session, struct fetch_command command,
+                                int64_t deadline_ns, uint32_t *timeline, struct error *err);
 /* The same for a backup that has been fetched into the data directory. */
-MUST_CHECK enum status wal_fetch_histories_of_backup(const struct session *session,
-                                                     struct fetch_command command,
-                                                     int64_t deadline_ns, struct error *err);
+enum status wal_fetch_histories_of_backup(const struct session *session,
+                                          struct fetch_command command, int64_t deadline_ns,
+                                          struct error *err);
 
 #endif

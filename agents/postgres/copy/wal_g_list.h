@@ -3,8 +3,6 @@
 #ifndef ORDEAL_AGENTS_POSTGRES_COPY_WAL_G_LIST_H
 #define ORDEAL_AGENTS_POSTGRES_COPY_WAL_G_LIST_H
 
-#include <stdbool.h>
-
 #include "lib/base/arena.h"
 
 /* It is not cut off, and names a file. */

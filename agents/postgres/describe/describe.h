@@ -26,14 +26,13 @@ const char *describe_hidden(const struct describing *self, const char *value);
 /* The value itself, unless it has something like the password of a URL. */
 const char *describe_shown(const struct describing *self, const char *value);
 
-MUST_CHECK enum status describe_archiver(const struct describing *self,
-                                         struct archive_command_trial *outcome, struct error *err);
+enum status describe_archiver(const struct describing *self, struct archive_command_trial *outcome,
+                              struct error *err);
 /* The size of the backlog above which the archiver that `command` calls drops WAL. */
 struct opt_int archiver_queue_max(const struct session *session, const char *command);
 void describe_needs(const struct describing *self);
 bool describe_lacks_library(const struct describing *self, const char *name);
 /* Appends a member_login for each member of the request's replicate_from. */
-MUST_CHECK enum status describe_replication(const struct describing *self, json_t *logins,
-                                            struct error *err);
+enum status describe_replication(const struct describing *self, json_t *logins, struct error *err);
 
 #endif

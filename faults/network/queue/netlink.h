@@ -3,7 +3,6 @@
 #ifndef ORDEAL_FAULTS_QUEUE_NETLINK_H
 #define ORDEAL_FAULTS_QUEUE_NETLINK_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -27,9 +26,9 @@ struct packet {
     const uint8_t *data; /* NULL unless all of it was copied */
 };
 
-MUST_CHECK enum status queue_connect(struct queue *queue, struct error *err);
+enum status queue_connect(struct queue *queue, struct error *err);
 /* The kernel splits GSO packets, and lets packets pass that do not fit into the queue. */
-MUST_CHECK enum status queue_bind(const struct queue *queue, bool copy, struct error *err);
+enum status queue_bind(const struct queue *queue, bool copy, struct error *err);
 int queue_fd(const struct queue *queue);
 /* False when none is there. The data are valid until the next call. */
 bool queue_receive(const struct queue *queue, struct packet *ret_packet);
@@ -37,11 +36,10 @@ void queue_accept(const struct queue *queue, uint32_t id);
 void queue_drop(const struct queue *queue, uint32_t id);
 
 /* Whether the kernel has nfnetlink_queue. Changes nothing. */
-MUST_CHECK enum status queue_check(const struct queue *queue, struct error *err);
+enum status queue_check(const struct queue *queue, struct error *err);
 /* For a kernel without nft_queue: whether nftables can use the xtables target NFQUEUE instead. */
-MUST_CHECK enum status queue_check_xt(const struct queue *queue, struct error *err);
+enum status queue_check_xt(const struct queue *queue, struct error *err);
 /* Appends "NFQUEUE --queue-num N --queue-bypass" to IMPAIRMENT_CHAIN of that inet table. */
-MUST_CHECK enum status queue_add_xt(const struct queue *queue, const char *table,
-                                    struct error *err);
+enum status queue_add_xt(const struct queue *queue, const char *table, struct error *err);
 
 #endif

@@ -10,6 +10,7 @@
  */
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -37,9 +38,8 @@ static enum status open_queue(const char *text, struct queue *queue, struct erro
     return queue_connect(queue, err);
 }
 
-static enum status check(struct queue *queue, char **arguments, struct error *err)
+static enum status check(struct queue *queue, char **, struct error *err)
 {
-    (void) arguments;
     TRY(queue_connect(queue, err));
     TRY(queue_check(queue, err));
     return resend_check(err);
@@ -134,7 +134,7 @@ int main(int argc, char **argv)
     static struct queue queue;
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+    for (size_t i = 0; i < countof(commands); i++) {
         if (argc != commands[i].arguments + 2 || strcmp(argv[1], commands[i].name) != 0)
             continue;
         if (commands[i].run(&queue, argv + 2, &err) == STATUS_OK)

@@ -5,7 +5,6 @@
 #include <netinet/in.h>
 #include <netinet/ip.h>
 #include <netinet/ip6.h>
-#include <stdalign.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/socket.h>

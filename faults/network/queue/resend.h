@@ -14,7 +14,7 @@
 #include "faults/network/queue/netlink.h"
 
 /* Whether this process may open such sockets. */
-MUST_CHECK enum status resend_check(struct error *err);
+enum status resend_check(struct error *err);
 /* The socket for a copy of this packet; -1 if it is not the host's TCP, or none can be opened. */
 int resend_socket(const struct packet *packet);
 /* False if the host refuses the copy, which is then lost. */

@@ -98,7 +98,7 @@ void direct_probes_add(struct direct_probes *probes, const struct walk *walk)
 
 void direct_probes_sort(struct direct_probes *probes)
 {
-    _Static_assert(offsetof(struct attempt, begun_ns) == 0, "the sort key comes first");
+    static_assert(offsetof(struct attempt, begun_ns) == 0, "the sort key comes first");
     for (size_t i = 0; i < WALK_NODES_MAX; i++)
         series_sort_items(probes->nodes[i].items, probes->nodes[i].count, sizeof(struct attempt));
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/ledger/token_counts.h"
 
+#include <stdcountof.h>
+
 static void count_acked(struct token_counts *counts, unsigned state, bool absent, uint64_t n)
 {
     counts->acked += n;
@@ -127,7 +129,7 @@ json_t *token_counts_json(const struct token_counts *c, bool judged)
     };
     json_t *ledger = json_object();
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+    for (size_t i = 0; i < countof(members); i++)
         json_object_set_new(ledger, members[i].name, json_integer((json_int_t) members[i].value));
     json_object_set_new(ledger, "judged", json_boolean(judged));
     return ledger;

@@ -12,6 +12,7 @@
 #include "orchestrator/analysis/logs/crashes.h"
 
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -81,7 +82,7 @@ static struct sign death_in(const char *line)
     const char *signal = strstr(line, by_signal);
     struct sign sign = {.victim = "a PostgreSQL process", .signal = -1};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (strstr(line, names[i][0]) != NULL)
             sign.victim = names[i][1];
     if (signal != NULL)

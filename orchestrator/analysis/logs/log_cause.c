@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/logs/log_cause.h"
 
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -47,7 +47,7 @@ static bool is_routine(const char *line)
                                           "connection to client lost", "postmaster exited",
                                           "too many clients",          "single-user mode"};
 
-    for (size_t i = 0; i < sizeof routine / sizeof routine[0]; i++)
+    for (size_t i = 0; i < countof(routine); i++)
         if (strstr(line, routine[i]) != NULL)
             return true;
     return false;
@@ -91,8 +91,7 @@ static void read_archiver(struct log_cause *cause, const char *line)
 
 void log_cause_read(struct log_cause *cause, const char *file, const char *line)
 {
-    const struct log_sign *end =
-        cause->sign != NULL ? cause->sign + 1 : signs + sizeof signs / sizeof signs[0];
+    const struct log_sign *end = cause->sign != NULL ? cause->sign + 1 : signs + countof(signs);
 
     read_archiver(cause, line);
     EACH_MANAGER (manager)

@@ -3,8 +3,6 @@
 #ifndef ORDEAL_ORCHESTRATOR_ANALYSIS_LOGS_LOG_CAUSE_H
 #define ORDEAL_ORCHESTRATOR_ANALYSIS_LOGS_LOG_CAUSE_H
 
-#include <stdbool.h>
-
 struct log_cause {
     const struct log_sign *sign;
     const char *repair;

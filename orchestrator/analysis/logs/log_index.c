@@ -2,6 +2,7 @@
 #include "orchestrator/analysis/logs/log_index.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -58,7 +59,7 @@ static bool is_severe(const char *text)
 {
     static const char *const words[] = {"ERROR", "FATAL", "PANIC", "CRITICAL", "ut of memory"};
 
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; i < countof(words); i++)
         if (strstr(text, words[i]) != NULL)
             return true;
     return false;

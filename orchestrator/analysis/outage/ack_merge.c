@@ -11,7 +11,7 @@
 
 enum { CHUNK_BYTES = 256 * 1024 }; /* a multiple of any page size */
 
-_Static_assert(offsetof(struct ack, done_ns) == 0, "the sort key comes first");
+static_assert(offsetof(struct ack, done_ns) == 0, "the sort key comes first");
 
 struct source {
     struct ack *next, *end;

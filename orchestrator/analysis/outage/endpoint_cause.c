@@ -8,7 +8,7 @@
 #include "lib/data/ledger_server.h"
 
 /* Any proxy needs a moment to notice a new primary. */
-#define LEAST_NS NS_PER_SECOND
+static constexpr int64_t LEAST_NS = NS_PER_SECOND;
 
 /* What became of the attempts through the endpoint. */
 struct outcomes {

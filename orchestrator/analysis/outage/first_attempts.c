@@ -9,8 +9,8 @@
 #include "lib/data/json.h"
 #include "lib/pg/fork_failure.h"
 
-#define MARGIN_NS (ATTEMPTS_MARGIN_MS * NS_PER_MS)
-#define LAST_NS (ATTEMPTS_LAST_MS * NS_PER_MS)
+static constexpr int64_t MARGIN_NS = ATTEMPTS_MARGIN_MS * NS_PER_MS;
+static constexpr int64_t LAST_NS = ATTEMPTS_LAST_MS * NS_PER_MS;
 #define TOO_MANY_CONNECTIONS "53300"
 
 enum { LEAST_FAILED = 3, LEAST_PERCENT = 5, HANGING_MS = 2000, ERRORS_MAX = 16, SHOWN = 100 };

@@ -7,7 +7,7 @@
 #include "lib/base/clock.h"
 
 /* A fault and the end of writes belong together within it. */
-#define SHORTLY_NS NS_PER_SECOND
+static constexpr int64_t SHORTLY_NS = NS_PER_SECOND;
 
 static bool is_expected(const struct record *record, const struct injected *fault)
 {

@@ -11,7 +11,7 @@ enum { STEP_MS = 50, SECOND = 1000 / STEP_MS, WINDOW = SERVICE_WINDOW_MS / STEP_
 enum { EDGE = 2 };           /* steps */
 enum { BRIEF = SECOND + 5 }; /* a slow second, and the work that it has queued */
 
-#define STEP_NS (STEP_MS * NS_PER_MS)
+static constexpr int64_t STEP_NS = STEP_MS * NS_PER_MS;
 
 struct counts {
     double acked, late, stalled_s;

@@ -8,7 +8,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/outage/outage.h"
 
-#define FINEST_NS (TIME_GRID_FINEST_MS * NS_PER_MS)
+static constexpr int64_t FINEST_NS = TIME_GRID_FINEST_MS * NS_PER_MS;
 
 struct bucket {
     int64_t from_ns, to_ns;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/outage/waits.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -12,9 +13,7 @@ enum { LEAST_SAMPLES = 2, BEFORE_MS = 4000 };
 
 #define RESTORING "IPC:RestoreCommand"
 #define CONFLICT                                                                                   \
-    {                                                                                              \
-        "a recovery conflict", {"max_standby_streaming_delay", "hot_standby_feedback"}, NULL       \
-    }
+    {"a recovery conflict", {"max_standby_streaming_delay", "hot_standby_feedback"}, NULL}
 
 /* Wait events of the startup process, by how "type:event" begins. */
 static const struct {
@@ -142,7 +141,7 @@ struct phase_wait wait_in_phase(struct analysis *analysis, const struct outage_p
         event = sampled_child(&tally, samples_stream(analysis, node, "kernel"));
     if (event == NULL)
         return (struct phase_wait){0};
-    for (size_t i = 0; startup && i < sizeof known / sizeof known[0]; i++)
+    for (size_t i = 0; startup && i < countof(known); i++)
         if (strncmp(event, known[i].start, strlen(known[i].start)) == 0)
             return known[i].wait;
     return (struct phase_wait){.text = arena_strdup(analysis->arena, event)};

@@ -9,7 +9,7 @@
  * A client that backs off waits for about as long as it was refused, and then has to connect: so
  * long, and this much more, it is given after the outage.
  */
-#define SETTLE_NS (2 * NS_PER_SECOND)
+static constexpr int64_t SETTLE_NS = 2 * NS_PER_SECOND;
 
 /* It is lower than the scenario's on a slow server. */
 double workload_rate(const struct record *record)

@@ -10,6 +10,7 @@
 #include "orchestrator/analysis/samples/conditions.h"
 
 #include <math.h>
+#include <stdckdint.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -58,8 +59,7 @@ static struct counters counters_of(const struct sample_cursor *at)
     if (views->wal != NULL)
         now.wal_bytes = views->wal->wal_bytes;
     EACH (database, views->databases)
-        now.commits.known =
-            !__builtin_add_overflow(now.commits.value, database->xact_commit, &now.commits.value);
+        now.commits.known = !ckd_add(&now.commits.value, now.commits.value, database->xact_commit);
     now.databases = sample_databases_hash(views);
     return now;
 }

@@ -7,6 +7,7 @@
 #include "orchestrator/analysis/samples/drive_health.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/fault.h"
@@ -56,7 +57,7 @@ static void check_warning(struct evaluation *self, const struct sample_drive *dr
                                        "bit 6",
                                        "bit 7"};
 
-    for (size_t i = 0; i < sizeof bits / sizeof bits[0]; i++)
+    for (size_t i = 0; i < countof(bits); i++)
         if ((drive->critical_warning.value >> i & 1) != 0)
             add_problem(self, arena_printf(self->arena, "%s reports a critical warning: %s",
                                            drive->name, bits[i]));

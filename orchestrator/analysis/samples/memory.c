@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/samples/memory.h"
 
+#include <stdcountof.h>
+
 #include "lib/base/clock.h"
 #include "lib/data/list.h"
 #include "orchestrator/analysis/samples/samples.h"
 
 enum { BASELINE_MS = 60000, BASELINE_LEAST_MS = 1000, WINDOW_MOST_MS = 2 * MEMORY_WINDOW_MS };
-#define MIB (1024.0 * 1024)
-#define MORE_SWAP_IN MIB /* bytes a second */
-#define MORE_STALLED 0.05
+static constexpr double MIB = 1024.0 * 1024;
+static constexpr double MORE_SWAP_IN = MIB; /* bytes a second */
+static constexpr double MORE_STALLED = 0.05;
 
 enum counter { SWAP_IN /* bytes */, STALLED /* us */, LEFT /* bytes, now */, COUNTERS };
 
@@ -218,7 +220,7 @@ struct memory memory_find(struct analysis *analysis, const char *node, int64_t f
     struct memory memory = {.node = node, .left_bytes = -1};
 
     memory.unknown = find_unknown(&reading, &memory);
-    for (size_t i = 0; i < sizeof cursors / sizeof cursors[0]; i++)
+    for (size_t i = 0; i < countof(cursors); i++)
         if (cursors[i]->problem != NULL)
             return (struct memory){.node = node,
                                    .unknown = cursors[i]->problem,

@@ -9,6 +9,8 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdckdint.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -16,7 +18,7 @@
 #include "orchestrator/analysis/samples/samples.h"
 #include "orchestrator/analysis/samples/wait_series.h"
 
-#define MIB (1024.0 * 1024)
+static constexpr double MIB = 1024.0 * 1024;
 
 enum { ZERO_CELSIUS_K = 273 };
 
@@ -233,7 +235,7 @@ static struct opt_int multixact_reads(const struct sample_slru *slru)
     const struct sample_cache *caches[] = {slru->old_member, slru->old_offset,
                                            slru->multixact_member, slru->multixact_offset};
 
-    return sample_cache_reads(caches, sizeof caches / sizeof caches[0]);
+    return sample_cache_reads(caches, countof(caches));
 }
 
 static void plot_lag(struct charts *charts, uint64_t lsn, const struct sample_standby *standby)
@@ -258,8 +260,8 @@ static void plot_logins(struct charts *charts, const struct run_node *node, stru
     struct opt_int sum = {0};
 
     EACH (database, views->databases)
-        sum.known = database->sessions.known &&
-                    !__builtin_add_overflow(sum.value, database->sessions.value, &sum.value);
+        sum.known =
+            database->sessions.known && !ckd_add(&sum.value, sum.value, database->sessions.value);
     if (hash != *databases)
         *counter = (struct counter){0};
     *databases = hash;
@@ -306,7 +308,7 @@ static void plot_drives(struct charts *charts, const struct run_node *node)
             keep_worse(&spare, drive->available_spare, false);
             keep_worse(&wear, drive->percentage_used, true);
             errors.known = errors.known || drive->media_errors.known;
-            if (__builtin_add_overflow(errors.value, drive->media_errors.value, &errors.value))
+            if (ckd_add(&errors.value, errors.value, drive->media_errors.value))
                 errors.value = INT64_MAX;
         }
         temperature.value -= ZERO_CELSIUS_K;

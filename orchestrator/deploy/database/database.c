@@ -78,12 +78,11 @@ static enum status check_renewable(const struct database_plan *plan, struct erro
     return STATUS_OK;
 }
 
-enum status database_deploy(struct site *site, struct database_plan *plan, bool agreed,
+enum status database_deploy(struct site *, struct database_plan *plan, bool agreed,
                             struct error *err)
 {
     const char *lsn = NULL;
 
-    (void) site;
     if (!has_database(plan))
         return STATUS_OK;
     TRY(check_renewable(plan, err));

@@ -2,6 +2,7 @@
 #include "orchestrator/deploy/database/hba_rules.h"
 
 #include <arpa/inet.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/text.h"
@@ -99,7 +100,7 @@ static enum match match_rule(const json_t *rule, const struct hba_login *login)
         match_any(json_object_get(rule, "database"), login, match_database),
         match_any(json_object_get(rule, "user_name"), login, match_user)};
 
-    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++)
+    for (size_t i = 0; i < countof(fields); i++)
         least = fields[i] < least ? fields[i] : least;
     return least;
 }

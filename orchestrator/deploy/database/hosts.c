@@ -2,7 +2,6 @@
 /* Running commands on the hosts of a plan, and lists of strings. */
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/base/text.h"
@@ -14,7 +13,9 @@
 
 enum { LIST_MAX = 1 << 20 };
 
-EMBED_TEXT(database_files_sh, "orchestrator/deploy/database/files.sh");
+static const char database_files_sh[] = {
+#embed "files.sh"
+    , 0};
 
 bool host_is(const struct database_host *host, unsigned roles)
 {

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* Confirms that each member has replayed the removal of the roles and the database. */
+#include <stdcountof.h>
+
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/hint.h"
@@ -30,7 +32,7 @@ static void add_objects(struct arena *arena, json_t *objects, const json_t *serv
 {
     static const char *const kinds[] = {"role", "database"};
 
-    for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++)
+    for (size_t i = 0; i < countof(kinds); i++)
         FOR_EACH_TEXT (roles_deployed(arena, server, arena_printf(arena, "%ss", kinds[i])), name)
             list_add(objects, arena_printf(arena, "%s %s", kinds[i], name));
 }

@@ -15,13 +15,13 @@ void tls_rules_plan(struct database_plan *plan);
 /* ---- certificate_guard.c ---- */
 
 /* Refuses planned rules that would admit passwords where only certificates are admitted. */
-MUST_CHECK enum status certificate_guard(const struct database_plan *plan, struct error *err);
+enum status certificate_guard(const struct database_plan *plan, struct error *err);
 
 /* ---- logins.c ---- */
 
 /* Adds to plan->rules what the servers' rules do not admit, and sets hba.change. */
 void logins_plan(struct database_plan *plan);
 /* Logs in from every node, and adds the rules that turn out to be missing. */
-MUST_CHECK enum status logins_confirm(struct database_plan *plan, bool agreed, struct error *err);
+enum status logins_confirm(struct database_plan *plan, bool agreed, struct error *err);
 
 #endif

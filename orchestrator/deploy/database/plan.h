@@ -146,23 +146,22 @@ const char *list_text(struct arena *arena, const json_t *list, const char *separ
 
 /* Reads every host's records, password files and server. */
 struct database_plan *survey_cluster(struct site *site, bool needs_servers);
-MUST_CHECK enum status survey_primary(struct database_plan *plan, struct error *err);
+enum status survey_primary(struct database_plan *plan, struct error *err);
 void survey_addresses(struct database_plan *plan);
 
 /* ---- roles.c ---- */
 
 /* The names that have DATABASE_MARK in a server's "roles" or "databases". */
 json_t *roles_deployed(struct arena *arena, const json_t *server, const char *catalog);
-MUST_CHECK enum status roles_plan(struct database_plan *plan, struct error *err);
-MUST_CHECK enum status roles_grant(struct database_plan *plan, struct error *err);
+enum status roles_plan(struct database_plan *plan, struct error *err);
+enum status roles_grant(struct database_plan *plan, struct error *err);
 void roles_describe(const struct database_plan *plan, struct buffer *text);
 /* `ret_lsn` is what the standbys have yet to replay, or NULL. A delayed one gets `awaits_roles`. */
-MUST_CHECK enum status roles_create(struct database_plan *plan, const char **ret_lsn,
-                                    struct error *err);
+enum status roles_create(struct database_plan *plan, const char **ret_lsn, struct error *err);
 void roles_wait_for_replay(struct database_plan *plan, const char *lsn);
-MUST_CHECK enum status roles_plan_drop(const struct database_plan *plan, struct buffer *text,
-                                       struct error *err);
-MUST_CHECK enum status roles_drop(struct database_plan *plan, struct error *err);
+enum status roles_plan_drop(const struct database_plan *plan, struct buffer *text,
+                            struct error *err);
+enum status roles_drop(struct database_plan *plan, struct error *err);
 
 /* ---- leftovers.c ---- */
 
@@ -176,7 +175,7 @@ void leftovers_report(struct database_plan *plan);
 
 /* ---- passwords.c ---- */
 
-MUST_CHECK enum status passwords_plan(struct database_plan *plan, struct error *err);
+enum status passwords_plan(struct database_plan *plan, struct error *err);
 void passwords_describe(const struct database_plan *plan, struct buffer *text);
 void passwords_write(struct database_plan *plan);
 void passwords_describe_removal(const struct database_plan *plan, struct buffer *text);

@@ -3,14 +3,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/data/json.h"
 #include "orchestrator/deploy/database/pooler.h"
 #include "orchestrator/deploy/database/pooler_text.h"
 
 enum { INCLUDE_DEPTH_MAX = 10 }; /* as in PgBouncer */
 
-EMBED_TEXT(database_pooler_sh, "orchestrator/deploy/database/pooler.sh");
+static const char database_pooler_sh[] = {
+#embed "pooler.sh"
+    , 0};
 
 struct remote_command pooler_command(const struct database_plan *plan, const char *function,
                                      const char *first, const char *second)

@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "orchestrator/discovery/describe/describing.h"
@@ -134,7 +135,7 @@ struct description describe_cluster(struct arena *arena, const struct found_clus
 
     describe_choose_nodes(&describing);
     describe_choose_endpoint(&describing);
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
+    for (size_t i = 0; i < countof(sections); i++) {
         if (i > 0)
             draft_break(&draft);
         sections[i](&describing);

@@ -3,6 +3,7 @@
  * The section `archive`. It has list-only unless a run could back up and restore with it. It is
  * commented out if the primary's settings are unknown, since it might then list another archive.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "orchestrator/discovery/describe/describing.h"
@@ -22,7 +23,7 @@ static const struct {
 
 static const char *setup_problem(const struct found_archiver *archiver)
 {
-    for (size_t i = 0; i < sizeof obstacles / sizeof obstacles[0]; i++)
+    for (size_t i = 0; i < countof(obstacles); i++)
         if (texts_has(archiver->obstacles, obstacles[i].name))
             return obstacles[i].reason;
     if (archiver->program == NULL)

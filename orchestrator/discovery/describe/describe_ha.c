@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The section `ha`: a known manager's API and DCS, or one that is only observed. */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -13,7 +14,7 @@ static void describe_observed(struct describing *describing)
     static const char *const daemons[] = {"repmgrd", "pg_autoctl", "pacemakerd", "stolon-keeper"};
     const char *daemon = NULL, *stopped = NULL;
 
-    for (size_t i = 0; i < sizeof daemons / sizeof daemons[0]; i++)
+    for (size_t i = 0; i < countof(daemons); i++)
         if (texts_has(describing->primary->daemons, daemons[i]))
             daemon = daemons[i];
     FOR_EACH_MANAGER (manager)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The name, address and application name of each node. */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -173,9 +174,8 @@ static const char *short_hostname(struct arena *arena, const struct described_no
     return short_name(arena, node->host->hostname);
 }
 
-static const char *full_hostname(struct arena *arena, const struct described_node *node)
+static const char *full_hostname(struct arena *, const struct described_node *node)
 {
-    (void) arena;
     return node->host->hostname;
 }
 
@@ -273,7 +273,7 @@ static const char *future_name(const struct describing *describing,
     const char *names[] = {node->host->settings.conninfo_name, unclaimed_name(describing, node),
                            node->host->settings.cluster_name};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (names[i] != NULL && !is_taken(describing, node, names[i]))
             return names[i];
     return node->name;
@@ -321,7 +321,7 @@ void describe_choose_nodes(struct describing *describing)
         check_listening(describing, &describing->nodes[i]);
     }
     bool named = logins_are_mixed(describing) && name_all(describing, short_hostname);
-    for (size_t i = 0; !named && i < sizeof namings / sizeof namings[0]; i++)
+    for (size_t i = 0; !named && i < countof(namings); i++)
         named = name_all(describing, namings[i]);
     qsort(describing->nodes, describing->member_count, sizeof describing->nodes[0], by_name);
     for (size_t i = 0; i < describing->member_count; i++)

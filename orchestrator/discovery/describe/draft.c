@@ -2,6 +2,7 @@
 #include "orchestrator/discovery/describe/draft.h"
 
 #include <ctype.h>
+#include <stdcountof.h>
 #include <stdint.h>
 #include <string.h>
 
@@ -20,7 +21,7 @@ static bool looks_typed(const char *value)
                                         "off", "true", "false", "null"};
     char *end = NULL;
 
-    for (size_t i = 0; i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; i < countof(words); i++)
         if (strcasecmp(value, words[i]) == 0)
             return true;
     (void) strtod(value, &end);

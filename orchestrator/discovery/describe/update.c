@@ -11,6 +11,7 @@
 #include "orchestrator/discovery/describe/update.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -126,7 +127,7 @@ static void compare_sections(struct update *update)
         {"archive", "tool prefix program config stanza files list-only"},
     };
 
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
+    for (size_t i = 0; i < countof(sections); i++)
         if (!texts_has(update->result.added, sections[i][0]))
             compare(update, sections[i][0], sections[i][1],
                     yaml_get(update->own.root, sections[i][0]),

@@ -12,9 +12,8 @@ struct update_result {
 };
 
 /* `found_file` holds `description`. After an error, `file` is unchanged. */
-MUST_CHECK enum status update_topology(struct arena *arena, const char *file,
-                                       const char *found_file,
-                                       const struct description *description,
-                                       struct update_result *ret_result, struct error *err);
+enum status update_topology(struct arena *arena, const char *file, const char *found_file,
+                            const struct description *description, struct update_result *ret_result,
+                            struct error *err);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "orchestrator/engine/engine_state.h"
 
-MUST_CHECK enum status gameday_new(struct engine *engine, struct error *err);
+enum status gameday_new(struct engine *engine, struct error *err);
 void gameday_connected(struct gameday_run *gameday);
 /* After the baseline: withholds every step, and asks about the first ones. */
 void gameday_ask(struct gameday_run *gameday);

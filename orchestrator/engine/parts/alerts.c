@@ -105,9 +105,8 @@ static bool answers(struct engine *engine, const char *rule)
     return request.error.code == STATUS_OK;
 }
 
-static void check(struct engine *engine, struct facts *facts)
+static void check(struct engine *engine, struct facts *)
 {
-    (void) facts;
     if (engine->topology->prometheus == NULL || !are_required(engine->scenario) ||
         !answers(engine, NULL))
         return;
@@ -283,14 +282,13 @@ static void end(struct engine *engine)
 /* ---- the volumes ---- */
 
 static void on_volumes(void *argument, enum status status, const json_t *result,
-                       const struct error *error)
+                       const struct error *)
 {
     enum { LEAST_BYTES = 128 << 20, LEAST_PART = 200 };
     OWNED_ARENA struct arena *arena = arena_new();
     struct engine *engine = argument;
     struct alerts *self = alerts_of(engine);
 
-    (void) error;
     if (status != STATUS_OK || !self->watching || self->out_of_space)
         return;
     const struct postgres_backlog_reply *reply = REPLY_OF(arena, postgres_backlog, result);

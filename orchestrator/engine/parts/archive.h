@@ -52,7 +52,7 @@ bool archive_needs_trial(const struct engine *engine);
 /* After the preflight: would the run take a base backup? */
 bool archive_takes_backup(const struct engine *engine);
 /* Then it sets ha.restorer, or method.restore_failure. Fails only on an abort. */
-MUST_CHECK enum status archive_try_restore(struct engine *engine, struct error *err);
+enum status archive_try_restore(struct engine *engine, struct error *err);
 void archive_resume_trial(struct engine *engine, const struct record *record);
 void archive_end_trial(struct engine *engine);
 /* These two take each survey of the method. `faults` had been injected when it began. */
@@ -70,13 +70,12 @@ uint32_t archive_timeline_at(const struct ha_member *primary, uint64_t end_lsn);
 uint64_t archive_archived_lsn(uint64_t lsn, uint64_t segment_bytes,
                               const struct archive_backlog_reply *backlog);
 /* What the archiver on that node prints when it is called so. Takes `argv`. */
-MUST_CHECK enum status archive_ask(struct engine *engine, struct arena *arena, const char *node,
-                                   json_t *argv, int64_t timeout_ms, const char **ret_text,
-                                   struct error *err);
+enum status archive_ask(struct engine *engine, struct arena *arena, const char *node, json_t *argv,
+                        int64_t timeout_ms, const char **ret_text, struct error *err);
 /* The same with the limits of engine_job_limits(). */
-MUST_CHECK enum status archive_query(struct engine *engine, struct arena *arena, const char *node,
-                                     json_t *argv, int64_t stall_ms, int64_t user_limit_ms,
-                                     const char **ret_text, struct error *err);
+enum status archive_query(struct engine *engine, struct arena *arena, const char *node,
+                          json_t *argv, int64_t stall_ms, int64_t user_limit_ms,
+                          const char **ret_text, struct error *err);
 /* A job that was killed at its deadline, or whose node was too slow, has left its folder there. */
 bool archive_clean(struct engine *engine, const char *node, const char *folder);
 /* Shows what is waited for, and for how long at most; 0: while it makes progress. */
@@ -85,8 +84,8 @@ void archive_announce(struct engine *engine, const char *what, const char *node,
 void archive_journal(struct engine *engine, enum event_kind event, const char *node,
                      enum status status, json_t *result, const struct error *error);
 /* How many segments through `last` are not archived after a wait of up to `wait_ms`. */
-MUST_CHECK enum status archive_backlog_after(struct engine *engine, const struct ha_member *primary,
-                                             const char *last, int64_t wait_ms, int64_t *ret_count);
+enum status archive_backlog_after(struct engine *engine, const struct ha_member *primary,
+                                  const char *last, int64_t wait_ms, int64_t *ret_count);
 struct archive_wait {
     int64_t ms;
     int64_t patience_ns;   /* until then, a segment that has not come is not yet missing */
@@ -108,8 +107,8 @@ void archive_await_backlog(struct engine *engine, const struct ha_member *primar
  * Ends the primary's segment, and looks for it where the restoring node reads the archive.
  * STATUS_FAILED: it is not there. Any other error decides nothing.
  */
-MUST_CHECK enum status archive_try_segment(struct engine *engine, const struct ha_member *primary,
-                                           struct error *err);
+enum status archive_try_segment(struct engine *engine, const struct ha_member *primary,
+                                struct error *err);
 /* Events archive and verify: what is in the repository, and what its archiver says of it. */
 void archive_read(struct engine *engine, const struct archiver *archiver,
                   const struct ha_member *primary);
@@ -119,9 +118,8 @@ void archive_read(struct engine *engine, const struct archiver *archiver,
 void archiver_check_topology(struct engine *engine);
 void archiver_journal_setup(struct engine *engine, const struct facts *facts);
 /* A base backup would wait for an archiver that stands still, for as long as it is allowed to. */
-MUST_CHECK enum status archiver_require_progress(struct engine *engine,
-                                                 const struct ha_member *primary,
-                                                 struct error *err);
+enum status archiver_require_progress(struct engine *engine, const struct ha_member *primary,
+                                      struct error *err);
 void archiver_try(struct engine *engine, const struct ha_member *primary);
 
 #endif

@@ -45,12 +45,11 @@ static bool may_restore(const struct engine *engine)
     return false;
 }
 
-static void on_switched(void *argument, enum status status, const json_t *result,
+static void on_switched(void *argument, enum status status, const json_t *,
                         const struct error *error)
 {
     struct engine *engine = argument;
 
-    (void) result;
     archive_of(engine)->traffic.asked = NULL;
     if (status != STATUS_OK)
         engine_routine_note(engine, "could not switch the WAL segment: %s", error->message);
@@ -73,13 +72,12 @@ static void note_waiting(struct engine *engine, const char *oldest)
 
 /* No segment is added while one waits, so a long fault does not fill the volume. */
 static void on_backlog(void *argument, enum status status, const json_t *result,
-                       const struct error *error)
+                       const struct error *)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct engine *engine = argument;
     struct archive_traffic *traffic = &archive_of(engine)->traffic;
 
-    (void) error;
     if (status == STATUS_OK)
         note_waiting(engine, REPLY_OF(arena, archive_backlog, result)->oldest);
     if (status != STATUS_OK || traffic->waiting[0] != '\0' || may_restore(engine) ||

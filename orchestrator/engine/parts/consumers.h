@@ -15,7 +15,7 @@ struct consumers {
 struct consumers *consumers_of(const struct engine *engine);
 void consumer_slot_check(struct engine *engine);
 /* Returns when the primary has it. */
-MUST_CHECK enum status consumer_slot_create(struct engine *engine, struct error *err);
+enum status consumer_slot_create(struct engine *engine, struct error *err);
 void consumer_slot_remove(struct engine *engine);
 
 #endif

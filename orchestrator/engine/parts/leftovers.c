@@ -116,9 +116,8 @@ static enum status take_fingerprints(struct engine *engine, struct error *err)
     return status;
 }
 
-static void read_fingerprints(struct engine *engine, const struct record *record)
+static void read_fingerprints(struct engine *engine, const struct record *)
 {
-    (void) record;
     for (size_t i = 0; i < engine->topology->node_count; i++) {
         const char *node = engine->topology->nodes[i].name;
         const char *path =

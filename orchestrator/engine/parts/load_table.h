@@ -22,10 +22,10 @@ struct load_table stated_load_new_table(const struct engine *engine);
 const char *load_table_key(struct arena *arena, const struct topology *topology);
 
 /* Succeeds if there is none. It also drops the workload's tables of the cluster's own run. */
-MUST_CHECK enum status load_table_drop(struct cluster *cluster, const struct topology *topology,
-                                       struct error *err);
+enum status load_table_drop(struct cluster *cluster, const struct topology *topology,
+                            struct error *err);
 /* The same in a session of its own. */
-MUST_CHECK enum status load_table_connect_and_drop(const struct topology *topology, const char *run,
-                                                   bool production, struct error *err);
+enum status load_table_connect_and_drop(const struct topology *topology, const char *run,
+                                        bool production, struct error *err);
 
 #endif

@@ -79,11 +79,10 @@ static struct log_requests call_all(struct engine *engine, const char *method, i
     return all;
 }
 
-static enum status logs_begin(struct engine *engine, struct error *err)
+static enum status logs_begin(struct engine *engine, struct error *)
 {
     const struct log_requests all = call_all(engine, "logs.mark", MARK_MS, 0);
 
-    (void) err;
     EACH (request, all)
         json_decref(request->result);
     if (engine->ha.driver->uses_dcs && (topology_dcs_hosts(engine->topology) > 0 ||

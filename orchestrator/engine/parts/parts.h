@@ -12,7 +12,7 @@ extern const struct run_part part_integrity;
 
 extern const struct run_part part_settings;
 /* Its confirm(), for a dry run. */
-MUST_CHECK enum status settings_check(struct engine *engine, struct error *err);
+enum status settings_check(struct engine *engine, struct error *err);
 /* They are the HA manager's, and so must last until the cluster is back. */
 bool settings_pace_recovery(const struct engine *engine);
 
@@ -21,8 +21,7 @@ extern const struct run_part part_alerts;
 bool alerts_are_awaited(const struct step_run *run);
 int64_t alerts_end_limit_ms(const struct engine *engine); /* of the next one */
 /* In a run that judges alerts: waits until those of its faults have ended. */
-MUST_CHECK enum status alerts_await_end(struct engine *engine, int64_t recovered_ns,
-                                        struct error *err);
+enum status alerts_await_end(struct engine *engine, int64_t recovered_ns, struct error *err);
 
 extern const struct run_part part_leftovers;
 /* Instead of its end(), if the run ends before any change: the agents drop the saved state. */
@@ -48,15 +47,15 @@ extern const struct run_part part_members;
 struct standby_lags members_standby_lags(const struct engine *engine);
 /* After its collect(): the primary that the standbys were compared with, or NULL. */
 const struct ha_member *members_compared_primary(const struct engine *engine);
-MUST_CHECK enum status members_await_replay(struct engine *engine, uint64_t lsn, struct error *err);
+enum status members_await_replay(struct engine *engine, uint64_t lsn, struct error *err);
 /* In any run, before the load: lets the checks tell which slots the run has left behind. */
-MUST_CHECK enum status members_journal_slots(struct engine *engine, struct error *err);
+enum status members_journal_slots(struct engine *engine, struct error *err);
 
 extern const struct run_part part_manager;
 bool manager_has_begun(const struct engine *engine);
 
 extern const struct run_part part_tables;
-MUST_CHECK enum status tables_create(struct engine *engine, struct error *err); /* in any run */
+enum status tables_create(struct engine *engine, struct error *err); /* in any run */
 
 extern const struct run_part part_archive;
 /* Early in the preflight: refuses checks that the topology's archive cannot serve. */
@@ -64,7 +63,7 @@ void archive_check_topology(struct engine *engine);
 /* At its undo: journals that a fault on the store had no effect, if the archiver never waited. */
 void archive_traffic_evaluate(struct injection *injection);
 /* After the recovery, under the load: lets the samplers see how fast a backlog is stored. */
-MUST_CHECK enum status archiver_watch(struct engine *engine, struct error *err);
+enum status archiver_watch(struct engine *engine, struct error *err);
 
 extern const struct run_part part_consumers;
 /* In any run: the first of the scenario's checks that needs this part, or NULL. */
@@ -73,12 +72,11 @@ bool consumers_have_slots(const struct engine *engine);
 /* Also that of the publication; NULL if the run has no consumer. */
 const char *consumer_slot_name(const struct engine *engine);
 /* Within a step, a missing copy is a finding. With `step` NULL it is an error. */
-MUST_CHECK enum status consumer_slot_await_copies(struct engine *engine, const char *step,
-                                                  struct error *err);
+enum status consumer_slot_await_copies(struct engine *engine, const char *step, struct error *err);
 
 extern const struct run_part part_user_loads;
 /* After the baseline: STATUS_FAILED if a load keeps failing without doing any work. */
-MUST_CHECK enum status user_loads_working(struct engine *engine, struct error *err);
+enum status user_loads_working(struct engine *engine, struct error *err);
 
 extern const struct run_part part_takeover;
 bool takeover_is_checked(const struct engine *engine); /* the scenario names the check members */
@@ -89,8 +87,7 @@ const char *takeover_decline(struct engine *engine, const struct topology_node *
                              const char *why);
 /* Blocks while it tries a new primary. `unhealthy`: why the wait for the cluster failed, or NULL.
  */
-MUST_CHECK enum status takeover_try(struct engine *engine, const char *unhealthy,
-                                    struct error *err);
+enum status takeover_try(struct engine *engine, const char *unhealthy, struct error *err);
 /* Blocks. After the recovery, and before the undo of an erase gives the member its files back. */
 void takeover_examine_rebuilt(struct engine *engine);
 
@@ -98,7 +95,7 @@ extern const struct run_part part_stated_load;
 bool stated_load_is_needed(const struct engine *engine); /* in any run */
 bool stated_load_is_measured(const struct engine *engine);
 /* Skips all steps if the load is not reached. */
-MUST_CHECK enum status stated_load_await(struct engine *engine, struct error *err);
+enum status stated_load_await(struct engine *engine, struct error *err);
 /* Whether the step holds up replay under the guard; and whether it must let go now. */
 bool guard_watches(const struct step_run *run);
 bool guard_releases(const struct step_run *run);

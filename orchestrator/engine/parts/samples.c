@@ -37,9 +37,8 @@ static json_t *start_params(const struct engine *engine, const struct topology_n
     return JSON_OF(sample_start_request, .run = engine->run, .logins_ms = {LOGINS_MS, logins});
 }
 
-static json_t *stop_params(const struct engine *engine, const struct topology_node *node)
+static json_t *stop_params(const struct engine *engine, const struct topology_node *)
 {
-    (void) node;
     return JSON_OF(sample_stop_request, .run = engine->run);
 }
 
@@ -66,11 +65,10 @@ static struct cluster_request *on_each_node(struct engine *engine, const char *m
     return requests;
 }
 
-static enum status samples_begin(struct engine *engine, struct error *err)
+static enum status samples_begin(struct engine *engine, struct error *)
 {
     size_t count = 0;
 
-    (void) err;
     state_of(engine)->wanted = true;
     struct cluster_request *requests =
         on_each_node(engine, "sample.start", start_params, START_MS, &count);
@@ -120,12 +118,11 @@ struct again {
     const char *node;
 };
 
-static void on_started(void *argument, enum status status, const json_t *result,
+static void on_started(void *argument, enum status status, const json_t *,
                        const struct error *error)
 {
     struct again *again = argument;
 
-    (void) result;
     if (status != STATUS_OK)
         journal_note(again->engine->journal, "could not restart sampling on %s: %s", again->node,
                      error->message);

@@ -214,7 +214,8 @@ static void settings_end(struct engine *engine)
         return;
     engine->ha.settings = state_of(engine)->before;
     if (!engine_aborted(engine))
-        pause_at_random(engine, NULL); /* for the next run */
+        /* For the next run; an interruption only shortens it. */
+        (void) pause_at_random(engine, NULL);
 }
 
 const struct run_part part_settings = {

@@ -199,14 +199,13 @@ static void take_primary(struct engine *engine, const struct backlog_server *ser
 }
 
 static void on_backlog(void *argument, enum status status, const json_t *result,
-                       const struct error *error)
+                       const struct error *)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct backlog_poll *poll = argument;
     struct engine *engine = poll->engine;
     struct stated_load *self = stated_load_of(engine);
 
-    (void) error;
     poll->open = false;
     if (status != STATUS_OK || self->ended)
         return;

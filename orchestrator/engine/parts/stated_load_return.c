@@ -11,8 +11,8 @@
 #include "orchestrator/engine/parts/stated_load.h"
 #include "orchestrator/engine/parts/user_loads.h"
 
-#define WINDOW_NS (SERVICE_WINDOW_MS * NS_PER_MS)
-#define NO_PROGRAM SIZE_MAX
+static constexpr int64_t WINDOW_NS = SERVICE_WINDOW_MS * NS_PER_MS;
+static constexpr size_t NO_PROGRAM = SIZE_MAX;
 
 struct window {
     const struct stated_sample *from, *to;

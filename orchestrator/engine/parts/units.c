@@ -143,9 +143,8 @@ static void units_end(struct engine *engine)
 }
 
 /* From here on, an HA manager is started if its server runs without it. */
-static enum status units_begin(struct engine *engine, struct error *err)
+static enum status units_begin(struct engine *engine, struct error *)
 {
-    (void) err;
     units_watch(engine);
     return STATUS_OK;
 }

@@ -97,9 +97,8 @@ static void check_load(struct engine *engine, struct user_load_run *load)
 }
 
 /* The preflight refuses a topology without a client node anyway. */
-static void user_loads_check(struct engine *engine, struct facts *facts)
+static void user_loads_check(struct engine *engine, struct facts *)
 {
-    (void) facts;
     for (size_t i = 0; i < json_array_size(engine->scenario->loads); i++) {
         json_t *spec = json_own(
             engine->arena, values_json(values_at((struct values){engine->scenario->loads}, i)));

@@ -35,8 +35,7 @@ void user_loads_mark(struct engine *engine);
  * Blocks until each load has shown that it works, or a limit has passed. Sets each one's `failure`
  * and `doubt`. `primary` may be NULL. Fails only if the run is aborted.
  */
-MUST_CHECK enum status user_loads_await(struct engine *engine, const char *primary,
-                                        struct error *err);
+enum status user_loads_await(struct engine *engine, const char *primary, struct error *err);
 
 /* Tells those that are running to stop, and waits for nothing. */
 void user_loads_stop(struct engine *engine);

@@ -178,7 +178,7 @@ static void quote_output(const struct action *action)
     progress_quote(action->run->engine->progress, from == 0 ? tail : strchrnul(tail, '\n'));
 }
 
-static void on_report(void *argument, short events)
+static void on_report(void *argument, short)
 {
     struct action *action = argument;
     struct error error = {0};
@@ -187,7 +187,6 @@ static void on_report(void *argument, short events)
                               : arena_printf(action->run->engine->arena, "%s; its output is in %s",
                                              error.message, action->log);
 
-    (void) events;
     (action->state == ACTION_RUNNING ? take_done : take_undone)(action, failure);
     if (failure != NULL)
         quote_output(action);

@@ -9,8 +9,8 @@
 
 enum { ACTION_MINUTES = 15 };
 /* The target `node` and the candidate `to` may be NULL. The step ends with the command. */
-MUST_CHECK enum status action_start(struct step_run *run, const char *node, const char *to,
-                                    const struct ha_state *state, struct error *err);
+enum status action_start(struct step_run *run, const char *node, const char *to,
+                         const struct ha_state *state, struct error *err);
 /* Blocks: ends the commands that still run, and runs the undo commands, newest first. */
 void actions_undo(struct engine *engine);
 /* In the preflight: names the undos that other runs on this cluster still owe. */

@@ -30,11 +30,10 @@ void connections_begin(struct engine *engine)
 }
 
 static void on_answer(void *argument, enum status status, const json_t *result,
-                      const struct error *error)
+                      const struct error *)
 {
     struct connections_poll *poll = argument;
 
-    (void) error;
     poll->waiting = false;
     if (status == STATUS_OK)
         json_object_set_new(poll->engine->method.connections, poll->node, json_deep_copy(result));

@@ -213,11 +213,10 @@ static void require_archived(const struct step_run *run,
 }
 
 static void on_backlog(void *argument, enum status status, const json_t *result,
-                       const struct error *error)
+                       const struct error *)
 {
     struct step_run *run = argument;
 
-    (void) error;
     if (run->state != STEP_RUNNING)
         return;
     require_archived(

@@ -336,12 +336,10 @@ static void act(struct step_run *run, const struct target_nodes *nodes,
 
 /* ---- power ---- */
 
-static void on_power(void *argument, enum status status, const json_t *result,
-                     const struct error *error)
+static void on_power(void *argument, enum status status, const json_t *, const struct error *error)
 {
     struct step_run *run = argument;
 
-    (void) result;
     if (status != STATUS_OK)
         engine_fail(run->engine, error);
     if (--run->open == 0)

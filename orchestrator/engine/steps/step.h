@@ -103,8 +103,8 @@ void step_skip(struct step_run *run, const char *node, const char *reason);
 /* Journals the load and the lag of the standbys just before an action or a switchover. */
 void step_journal_exposure(struct engine *engine, const char *uid, const struct ha_state *state);
 /* From the primary of `state`; `to` may be NULL. The step ends with the manager's answer. */
-MUST_CHECK enum status switchover_start(struct step_run *run, const struct topology_node *to,
-                                        const struct ha_state *state, struct error *err);
+enum status switchover_start(struct step_run *run, const struct topology_node *to,
+                             const struct ha_state *state, struct error *err);
 /* Blocking, at the end: a switchover that is under way is waited for. */
 void switchovers_end(struct engine *engine);
 
@@ -136,9 +136,9 @@ void flap_surveyed(struct step_run *run, const struct ha_state *state); /* befor
 /* ---- until_healthy.c ---- */
 
 /* Blocks while a step `pause: until-healthy` runs. Fails only if the run is aborted. */
-MUST_CHECK enum status healthy_attend(struct engine *engine, struct error *err);
+enum status healthy_attend(struct engine *engine, struct error *err);
 /* STATUS_FAILED with the reason unless every member streams and replays by the deadline. */
-MUST_CHECK enum status healthy_await(struct engine *engine, int64_t deadline_ns, struct error *err);
+enum status healthy_await(struct engine *engine, int64_t deadline_ns, struct error *err);
 /* Skips the steps that have not begun. */
 void steps_give_up(struct engine *engine, const char *reason);
 

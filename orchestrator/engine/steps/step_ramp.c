@@ -17,7 +17,7 @@
 
 enum { POLL_MS = 100, WINDOW_MS = 1000 /* of the workload's rate and p99 */ };
 enum { SPARE_MS = 4000 }; /* of the lease, for an observation at the very end of a level */
-#define LEAST_RATE 0.8    /* of the baseline */
+static constexpr double LEAST_RATE = 0.8; /* of the baseline */
 
 struct ramp_run {
     size_t index;

@@ -128,12 +128,11 @@ static void on_limit(void *argument)
     end_wait(argument, "; the time limit ended the wait");
 }
 
-static void on_checkpoint(void *argument, enum status status, const json_t *result,
+static void on_checkpoint(void *argument, enum status status, const json_t *,
                           const struct error *error)
 {
     struct step_run *run = argument;
 
-    (void) result;
     run->wait->checkpointing = false;
     if (status == STATUS_OK || run->state != STEP_RUNNING)
         return;

@@ -629,9 +629,8 @@ enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct 
     return STATUS_OK;
 }
 
-static json_t *stop_params(const struct engine *engine, size_t index)
+static json_t *stop_params(const struct engine *engine, size_t)
 {
-    (void) index;
     return JSON_OF(load_stop_request, .run = engine->run);
 }
 
@@ -711,9 +710,8 @@ static void load_end(struct engine *engine)
 }
 
 /* The event load.start follows the start, so the journal cannot tell that no workload runs. */
-static void load_resume(struct engine *engine, const struct record *record)
+static void load_resume(struct engine *engine, const struct record *)
 {
-    (void) record;
     set_running(engine, true);
 }
 

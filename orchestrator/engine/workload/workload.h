@@ -18,7 +18,7 @@ bool load_is_running(const struct engine *engine);  /* it was started, and its e
 bool load_has_exited(const struct engine *engine);  /* on the first client node */
 bool load_is_stopping(const struct engine *engine); /* it has been told to stop */
 void load_journal_status(struct engine *engine);    /* for the live page of a game day */
-MUST_CHECK enum status load_baseline(struct engine *engine, struct error *err);
+enum status load_baseline(struct engine *engine, struct error *err);
 /* The workload's counter at an instant of the first client node's clock. */
 struct load_mark {
     int64_t at_ns, acked;
@@ -27,12 +27,11 @@ struct load_mark load_mark(const struct engine *engine);
 /* Records the time since the mark as the baseline. */
 void load_journal_baseline(struct engine *engine, struct load_mark from);
 /* Under `promise.service` or for a certificate, goes on until the service is back or overdue. */
-MUST_CHECK enum status service_await(struct engine *engine, struct error *err);
+enum status service_await(struct engine *engine, struct error *err);
 /* With `promise.service`, the same before the first step. */
-MUST_CHECK enum status service_try_promise(struct engine *engine, struct error *err);
+enum status service_try_promise(struct engine *engine, struct error *err);
 /* Goes on for 10 s after a failed first attempt, other than in an outage before `since_ns`. */
-MUST_CHECK enum status load_watch_failures(struct engine *engine, int64_t since_ns,
-                                           struct error *err);
+enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct error *err);
 int64_t load_last_ack_ns(const struct engine *engine); /* orchestrator's clock, 0: none */
 int64_t load_acked_last_second(const struct engine *engine);
 /* For how long no new connection has written; 0 before the first one. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The result's time series as the charts of the timeline. charts.js describes the JSON. */
 #include <math.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -52,7 +53,7 @@ static const struct chart {
     {"NVMe available spare", "%", {"nvme_spare"}, .notable = 1},
     {"NVMe endurance used", "%", {"nvme_wear"}, .notable = 1},
 };
-enum { CHARTS = sizeof charts / sizeof charts[0] };
+enum { CHARTS = countof(charts) };
 
 static const struct {
     const char *name, *label;
@@ -70,7 +71,7 @@ struct extent {
 
 const char *html_series_label(const char *name)
 {
-    for (size_t i = 0; i < sizeof labels / sizeof labels[0]; i++)
+    for (size_t i = 0; i < countof(labels); i++)
         if (strcmp(labels[i].name, name) == 0)
             return labels[i].label;
     for (size_t i = 0; i < CHARTS; i++)
@@ -93,7 +94,7 @@ static bool shows(const struct result *result, const struct chart *chart,
     if (prefix_of(series) > 0)
         return strncmp(chart->series[0], series->name, prefix_of(series)) == 0 &&
                strcmp(chart->unit, series->unit) == 0;
-    for (size_t i = 0; i < sizeof chart->series / sizeof chart->series[0]; i++)
+    for (size_t i = 0; i < countof(chart->series); i++)
         if (chart->series[i] != NULL && strcmp(chart->series[i], series->name) == 0)
             return series->node == NULL || result_node_is_database(result, series->node);
     return false;

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The checks with their value, limit, method and evidence; and the commits that were lost. */
 #include <inttypes.h>
+#include <stdcountof.h>
 
 #include "lib/pg/pg.h"
 #include "orchestrator/analysis/ledger/loss.h"
@@ -70,7 +71,7 @@ void html_checks(const struct text *text)
     if (text->result->checks.count == 0)
         return;
     page_heading(text->out, "checks", "Checks");
-    for (size_t i = 0; i < sizeof order / sizeof order[0]; i++)
+    for (size_t i = 0; i < countof(order); i++)
         EACH (slot, text->result->checks)
             if (slot->counts && result_check_verdict(text->result, slot) == order[i])
                 put_check(text, slot, order[i]);

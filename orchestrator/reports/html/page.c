@@ -9,12 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "lib/base/utf8.h"
 #include "orchestrator/base/exit_code.h"
 
-EMBED_TEXT(page_css, "orchestrator/reports/html/page.css");
+static const char page_css[] = {
+#embed "page.css"
+    , 0};
 
 /* --- text ------------------------------------------------------------------------------------- */
 

@@ -2,7 +2,6 @@
 /* report.html of a run: the verdict first, then the timeline and all that the full report says. */
 #include <string.h>
 
-#include "lib/base/embed.h"
 #include "lib/base/owned.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/sections.h"
@@ -11,15 +10,33 @@
 #define DYGRAPHS "/usr/share/javascript/dygraphs/dygraph.min.js"
 #endif
 
-EMBED_TEXT(dygraphs_js, DYGRAPHS);
-EMBED_TEXT(dygraphs_notice, "orchestrator/reports/html/dygraphs.notice");
-EMBED_TEXT(report_css, "orchestrator/reports/html/report.css");
-EMBED_TEXT(common_js, "orchestrator/reports/html/common.js");
-EMBED_TEXT(lanes_js, "orchestrator/reports/html/lanes.js");
-EMBED_TEXT(charts_js, "orchestrator/reports/html/charts.js");
-EMBED_TEXT(log_js, "orchestrator/reports/html/log.js");
-EMBED_TEXT(live_js, "orchestrator/reports/html/live.js");
-EMBED_TEXT(timeline_js, "orchestrator/reports/html/timeline.js");
+static const char dygraphs_js[] = {
+#embed DYGRAPHS
+    , 0};
+static const char dygraphs_notice[] = {
+#embed "dygraphs.notice"
+    , 0};
+static const char report_css[] = {
+#embed "report.css"
+    , 0};
+static const char common_js[] = {
+#embed "common.js"
+    , 0};
+static const char lanes_js[] = {
+#embed "lanes.js"
+    , 0};
+static const char charts_js[] = {
+#embed "charts.js"
+    , 0};
+static const char log_js[] = {
+#embed "log.js"
+    , 0};
+static const char live_js[] = {
+#embed "live.js"
+    , 0};
+static const char timeline_js[] = {
+#embed "timeline.js"
+    , 0};
 
 enum { REFRESH_SECONDS = 2 };
 

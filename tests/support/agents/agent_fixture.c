@@ -203,23 +203,20 @@ const char *agent_fixture_log(void)
 
 /* --- the other end --------------------------------------------------------------------------- */
 
-static void on_ready(void *argument, struct rpc *rpc)
+static void on_ready(void *argument, struct rpc *)
 {
-    (void) rpc;
     ((struct agent_peer *) argument)->ready = true;
 }
 
-static void on_message(void *argument, struct rpc *rpc, json_t *message)
+static void on_message(void *argument, struct rpc *, json_t *message)
 {
-    (void) rpc;
     json_array_append(((struct agent_peer *) argument)->messages, message);
 }
 
-static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
+static void on_closed(void *argument, struct rpc *, const struct error *reason)
 {
     struct agent_peer *peer = argument;
 
-    (void) rpc;
     peer->closed = true;
     peer->reason = *reason;
 }

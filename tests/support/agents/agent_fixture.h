@@ -44,8 +44,8 @@ const struct error *agent_peer_reason(struct agent_peer *peer);
 
 /* Takes params (NULL: {}). The result, the caller's; on failure, also when the connection ends, the
  * error is filled. */
-MUST_CHECK enum status agent_try(struct agent_peer *peer, const char *method, json_t *params,
-                                 json_t **ret_result, struct error *err);
+enum status agent_try(struct agent_peer *peer, const char *method, json_t *params,
+                      json_t **ret_result, struct error *err);
 /* Send it and return; what it answers is not looked for. */
 void agent_post(struct agent_peer *peer, const char *method, json_t *params);
 /* agent_try(); a failure fails the test. json_decref() the result. */

@@ -31,7 +31,7 @@ const char *site_sql(const char *statement)
     return value;
 }
 
-enum status site_ask(void *argument, struct arena *into, json_t *argv, const char **ret_text,
+enum status site_ask(void *, struct arena *into, json_t *argv, const char **ret_text,
                      struct error *err)
 {
     OWNED_RESULT struct process_result result = {0};
@@ -39,7 +39,6 @@ enum status site_ask(void *argument, struct arena *into, json_t *argv, const cha
         postgres_run(&site.session, json_argv(site.arena, json_own(site.arena, argv)), NULL,
                      deadline_in_ms(180000), &result, err);
 
-    (void) argument;
     if (status == STATUS_OK)
         *ret_text = arena_strdup(into, buffer_text(&result.output));
     return status;

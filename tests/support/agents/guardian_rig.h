@@ -8,7 +8,6 @@
 #define ORDEAL_TESTS_SUPPORT_GUARDIAN_RIG_H
 
 #include <check.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>

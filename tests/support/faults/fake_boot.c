@@ -41,8 +41,8 @@ void fake_boot_begin(void)
     }
 }
 
-static _Noreturn void be_node(const struct fault *fault, const struct fault_context *context,
-                              const json_t *record)
+[[noreturn]] static void be_node(const struct fault *fault, const struct fault_context *context,
+                                 const json_t *record)
 {
     struct fault_context timely = *context;
     struct error err = {0};

@@ -24,13 +24,12 @@ static void bring_back(const struct fake_power *power)
         net_listen(power->node, power->port);
 }
 
-enum status fake_power(void *argument, const char *word, const char *node, int64_t deadline_ns,
+enum status fake_power(void *argument, const char *word, const char *node, int64_t,
                        struct error *err)
 {
     struct fake_power *power = argument;
     bool on = strcmp(word, "on") == 0;
 
-    (void) deadline_ns;
     if (strcmp(node, power->name) != 0)
         return error_set(err, STATUS_NOT_FOUND, "no node %s", node);
     if (power->broken)

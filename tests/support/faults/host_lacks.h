@@ -6,8 +6,6 @@
 #ifndef ORDEAL_TESTS_SUPPORT_HOST_LACKS_H
 #define ORDEAL_TESTS_SUPPORT_HOST_LACKS_H
 
-#include <stdbool.h>
-
 /* No cgroup hierarchy is mounted. */
 void lack_cgroups(bool lacks);
 /* They are mounted read-only, as in a container. */

@@ -10,8 +10,6 @@
 #ifndef ORDEAL_TESTS_SUPPORT_NET_LAB_H
 #define ORDEAL_TESTS_SUPPORT_NET_LAB_H
 
-#include <stdbool.h>
-
 #include "faults/common/tcp_probe.h"
 
 enum { NET_LISTENERS = 4 };

@@ -9,6 +9,7 @@
 #include <poll.h>
 #include <pwd.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -64,11 +65,8 @@ static void kill_server(const char *data)
     } while (processes.count > 0 && !deadline_passed(deadline_ns));
 }
 
-static int remove_entry(const char *path, const struct stat *info, int kind, struct FTW *walk)
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *)
 {
-    (void) info;
-    (void) kind;
-    (void) walk;
     return remove(path);
 }
 
@@ -80,7 +78,7 @@ static void tear_down(const struct postgres_fixture *fixture)
 }
 
 /* Wait for the end of everybody who holds the other end, then tear down what is still there. */
-static _Noreturn void guard(const struct postgres_fixture *fixture, int end)
+[[noreturn]] static void guard(const struct postgres_fixture *fixture, int end)
 {
     char byte;
 
@@ -297,7 +295,7 @@ static void make_primary(struct postgres_fixture *fixture)
     struct pg_target target = postgres_fixture_target(fixture, 0, "ordeal_admin", "postgres");
     OWNED_PG PGconn *connection = NULL;
     CHECKED(pg_connect(&target, deadline_in_ms(WAIT_MS), &connection, err));
-    for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++)
+    for (size_t i = 0; i < countof(statements); i++)
         CHECKED(pg_query(connection, statements[i], deadline_in_ms(WAIT_MS), NULL, err));
 }
 

@@ -16,7 +16,6 @@
 #define ORDEAL_TESTS_SUPPORT_POSTGRES_FIXTURE_H
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "agents/core/session.h"
@@ -74,9 +73,9 @@ const struct session *postgres_fixture_session(struct postgres_fixture *fixture,
  * its table, its default timeout. Takes params (NULL: {}); "run" is added where the method wants
  * it.
  */
-MUST_CHECK enum status postgres_fixture_try(struct postgres_fixture *fixture, size_t server,
-                                            const char *method, json_t *params, json_t **ret_result,
-                                            struct error *err);
+enum status postgres_fixture_try(struct postgres_fixture *fixture, size_t server,
+                                 const char *method, json_t *params, json_t **ret_result,
+                                 struct error *err);
 /* The same; a failure fails the test. json_decref() the result. */
 json_t *postgres_fixture_call(struct postgres_fixture *fixture, size_t server, const char *method,
                               json_t *params);

@@ -10,6 +10,7 @@
 #include <pwd.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +55,7 @@ static void end_group(void)
 }
 
 /* Init of the namespace: reaps whoever is left to it and ends with the test program. */
-static _Noreturn void be_init(pid_t program)
+[[noreturn]] static void be_init(pid_t program)
 {
     int status = 0;
     pid_t ended;
@@ -67,7 +68,7 @@ static _Noreturn void be_init(pid_t program)
 }
 
 /* Outside of the namespace: its init is the only child, and its end is ours. */
-static _Noreturn void be_outside(pid_t init)
+[[noreturn]] static void be_outside(pid_t init)
 {
     int status = 0;
 
@@ -386,7 +387,7 @@ void throwaway_write(const struct throwaway *server)
         "CHECKPOINT", "INSERT INTO ordeal.journal VALUES (100, 'the last')"};
     PGconn *connection = throwaway_connect(server);
 
-    for (size_t i = 0; i < sizeof statements / sizeof statements[0]; i++) {
+    for (size_t i = 0; i < countof(statements); i++) {
         PGresult *result = PQexec(connection, statements[i]);
         ck_assert_msg(PQresultStatus(result) == PGRES_COMMAND_OK, "%s", PQerrorMessage(connection));
         PQclear(result);

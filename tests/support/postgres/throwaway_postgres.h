@@ -18,7 +18,6 @@
 #define ORDEAL_TESTS_SUPPORT_THROWAWAY_POSTGRES_H
 
 #include <libpq-fe.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { THROWAWAY_PORT = 5432 };

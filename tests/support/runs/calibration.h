@@ -7,11 +7,12 @@
  *     static const struct calibration rows[] = {
  *         {.planted = "acked row deleted", .plant = delete_row, FAILS("durability", "CORRUPTION"),
  *          COUNTS("lost", 1)}};
- *     int main(void) { return calibrate("commits", rows, sizeof rows / sizeof rows[0]); }
+ *     int main(void) { return calibrate("commits", rows, countof(rows)); }
  */
 #ifndef ORDEAL_TESTS_SUPPORT_CALIBRATION_H
 #define ORDEAL_TESTS_SUPPORT_CALIBRATION_H
 
+#include <stdcountof.h>
 #include <stddef.h>
 
 #include "tests/support/runs/run_result.h"

@@ -3,6 +3,7 @@
 
 #include <check.h>
 #include <dirent.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -253,7 +254,7 @@ uint64_t run_first(struct run_builder *run, uint32_t client, enum ledger_class c
 
 static uint64_t *highest_seq(struct run_present *set, uint32_t client)
 {
-    return &set->highest_seqs[client % (sizeof set->highest_seqs / sizeof set->highest_seqs[0])];
+    return &set->highest_seqs[client % countof(set->highest_seqs)];
 }
 
 void run_append_token(struct run_present *set, struct run_token token)
@@ -476,7 +477,7 @@ void run_free(struct run_builder *run)
     static const char *const folders[] = {"ledger", "samples"};
     char path[192];
 
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+    for (size_t i = 0; i < countof(folders); i++) {
         snprintf(path, sizeof path, "%s/%s", run->folder, folders[i]);
         remove_files(path);
         rmdir(path);

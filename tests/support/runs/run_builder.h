@@ -21,7 +21,6 @@
 #define ORDEAL_TESTS_SUPPORT_RUN_BUILDER_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/data/ledger.h"

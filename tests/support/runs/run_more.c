@@ -143,10 +143,9 @@ static int64_t between(int64_t at_ms, int64_t from_ms, int64_t until_ms)
     return end_ms > from_ms ? end_ms - from_ms : 0;
 }
 
-static void begin_stream(const struct run_builder *run, FILE *file, const char *node,
+static void begin_stream(const struct run_builder *, FILE *file, const char *node,
                          const char *stream)
 {
-    (void) run;
     fprintf(file,
             "{\"t\":%lld,\"samples\":1,\"stream\":\"%s\",\"node\":\"%s\","
             "\"period_ms\":1000}\n",

@@ -23,9 +23,8 @@ struct ha scene;
 static int64_t scene_ack_ns;
 static const char *const power_argv[] = {"power", "{node}", NULL};
 
-static void keep_event(void *argument, const char *event, const char *node, json_t *details)
+static void keep_event(void *, const char *event, const char *node, json_t *details)
 {
-    (void) argument;
     if (strcmp(event, "ha.memory") == 0) {
         json_decref(sim.dead ? details : scene_memory);
         scene_memory = sim.dead ? scene_memory : details;
@@ -38,9 +37,8 @@ static void keep_event(void *argument, const char *event, const char *node, json
     snprintf(kept->text, sizeof kept->text, "%s", json_text(details, "text", ""));
 }
 
-int64_t scene_last_ack(void *argument)
+int64_t scene_last_ack(void *)
 {
-    (void) argument;
     if (sim.route != NULL && model_writer() != NULL && !sim_agent(sim.route)->off)
         scene_ack_ns = sim.now_ns;
     return scene_without_load ? 0 : scene_ack_ns;

@@ -214,9 +214,8 @@ void model_lead(struct model_node *node)
             follow(other, node);
 }
 
-void model_fail_over(void *unused)
+void model_fail_over(void *)
 {
-    (void) unused;
     model_lead(&model[(model_primary() - model + 1) % MODEL_NODES]);
 }
 

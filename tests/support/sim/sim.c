@@ -400,18 +400,16 @@ enum status __wrap_rpc_send(struct rpc *rpc, json_t *frame, struct error *err)
 /* ---- connections ---- */
 
 WRAPPED(tls_context);
-enum status __wrap_tls_context(enum tls_role role, const struct tls_files *files,
-                               SSL_CTX **ret_context, struct error *err)
+enum status __wrap_tls_context(enum tls_role, const struct tls_files *, SSL_CTX **ret_context,
+                               struct error *)
 {
-    (void) role, (void) files, (void) err;
     *ret_context = NULL;
     return STATUS_OK;
 }
 
 WRAPPED(rpc_dial);
-enum status __wrap_rpc_dial(const char *address, int port, int *ret_fd, struct error *err)
+enum status __wrap_rpc_dial(const char *, int, int *ret_fd, struct error *)
 {
-    (void) address, (void) port, (void) err;
     *ret_fd = -1;
     return STATUS_OK;
 }
@@ -425,14 +423,12 @@ static void on_handshake(void *argument)
 }
 
 WRAPPED(rpc_new);
-enum status __wrap_rpc_new(struct loop *loop, SSL_CTX *context, int fd, bool server,
-                           const char *peer_name, int64_t timeout_ms,
+enum status __wrap_rpc_new(struct loop *, SSL_CTX *, int, bool, const char *peer_name, int64_t,
                            const struct rpc_events *events, void *argument, struct rpc **ret_rpc,
                            struct error *err)
 {
     struct sim_agent *agent = sim_agent(peer_name);
 
-    (void) loop, (void) context, (void) fd, (void) server, (void) timeout_ms;
     if (agent->off)
         return error_set(err, STATUS_UNREACHABLE, "no route to host");
     *ret_rpc = agent->rpc = arena_alloc(sim.arena, sizeof *agent->rpc);

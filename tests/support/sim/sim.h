@@ -113,7 +113,7 @@ void sim_begin(const struct topology *topology);
 void sim_end(void);
 /* Fails the test unless `holds`. */
 #define SIM_REQUIRE(holds, ...) ((holds) ? (void) 0 : sim_fail(__VA_ARGS__))
-_Noreturn void sim_fail(const char *format, ...) PRINTF_LIKE(1, 2);
+[[noreturn]] void sim_fail(const char *format, ...) PRINTF_LIKE(1, 2);
 
 /* Parses JSON that has single quotes. */
 json_t *sim_json(const char *format, ...) PRINTF_LIKE(1, 2);
@@ -125,7 +125,7 @@ static inline bool same(const char *one, const char *other)
     return strcmp(one, other) == 0;
 }
 
-#define SIM_RULE(...) sim_rule(&(struct sim_rule){__VA_ARGS__})
+#define SIM_RULE(...) sim_rule(&(struct sim_rule) {__VA_ARGS__})
 struct sim_rule *sim_rule(const struct sim_rule *rule);
 
 void sim_after(int64_t ms, void (*call)(void *argument), void *argument);

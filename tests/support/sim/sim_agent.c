@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* The agents and their guardians: sessions, power, faults and leases. */
+#include <stdcountof.h>
+
 #include "faults/fault.h"
 #include "lib/base/version.h"
 #include "lib/rpc/rpc.h"
@@ -332,7 +334,7 @@ void sim_serve(struct sim_message *request)
     static const struct sim_method *const tables[] = {methods, sim_postgres_methods,
                                                       sim_load_methods, sim_archive_methods};
 
-    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
+    for (size_t i = 0; i < countof(tables); i++)
         for (const struct sim_method *method = tables[i]; method->name != NULL; method++)
             if (same(method->name, request->method)) {
                 serve_method(method, request);

@@ -102,38 +102,33 @@ void __wrap_prometheus_cancel(struct prometheus_request *request)
 /* ---- what would make runs differ, or slow ---- */
 
 WRAPPED(child_agent_start);
-enum status __wrap_child_agent_start(struct arena *arena, const struct topology_url *url,
-                                     const char *run, struct child_agent *child, struct error *err)
+enum status __wrap_child_agent_start(struct arena *, const struct topology_url *, const char *,
+                                     struct child_agent *, struct error *)
 {
-    (void) arena, (void) url, (void) run, (void) child, (void) err;
     return STATUS_OK;
 }
 
 WRAPPED(getrandom);
-ssize_t __wrap_getrandom(void *bytes, size_t length, unsigned flags)
+ssize_t __wrap_getrandom(void *bytes, size_t length, unsigned)
 {
-    (void) flags;
     memset(bytes, 0xab, length);
     return (ssize_t) length;
 }
 
 WRAPPED(fsync);
-int __wrap_fsync(int fd)
+int __wrap_fsync(int)
 {
-    (void) fd;
     return 0;
 }
 
 WRAPPED(fdatasync);
-int __wrap_fdatasync(int fd)
+int __wrap_fdatasync(int)
 {
-    (void) fd;
     return 0;
 }
 
 WRAPPED(posix_fallocate);
-int __wrap_posix_fallocate(int fd, off_t offset, off_t length)
+int __wrap_posix_fallocate(int, off_t, off_t)
 {
-    (void) fd, (void) offset, (void) length;
     return 0;
 }

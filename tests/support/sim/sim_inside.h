@@ -7,7 +7,7 @@
 #include "tests/support/sim/sim.h"
 
 /* Declares a function of link-flags, and its replacement. */
-#define WRAPPED(name) __typeof__(name) __real_##name, __wrap_##name
+#define WRAPPED(name) typeof(name) __real_##name, __wrap_##name
 
 #define EACH_AGENT(agent) for (struct sim_agent *agent = sim.agents; agent->name != NULL; agent++)
 

@@ -67,9 +67,8 @@ static void enter_directory(void)
     setenv("XDG_STATE_HOME", "/proc/self/cwd", 1);
 }
 
-static int remove_entry(const char *path, const struct stat *info, int type, struct FTW *walk)
+static int remove_entry(const char *path, const struct stat *, int, struct FTW *)
 {
-    (void) info, (void) type, (void) walk;
     return remove(path);
 }
 
@@ -155,13 +154,11 @@ static void on_synced(void *argument)
 }
 
 WRAPPED(journal_sync);
-void __wrap_journal_sync(struct journal *journal, struct loop *loop, journal_synced *done,
-                         void *argument)
+void __wrap_journal_sync(struct journal *, struct loop *loop, journal_synced *done, void *argument)
 {
     const struct sim_rule *rule = sim_local("journal.sync", json_object());
     struct sync *sync = arena_alloc(arena, sizeof *sync);
 
-    (void) journal;
     *sync =
         (struct sync){done, argument, json_array_size(sim_run.events), rule->status != STATUS_OK};
     loop_at(loop, deadline_in_ms(2 * SIM_WAY_MS + rule->delay_ms), on_synced, sync);
@@ -183,11 +180,10 @@ enum status __wrap_report_deliver(const struct result *result, const struct repo
     return is_kept() ? __real_report_deliver(result, printed, err) : STATUS_OK;
 }
 
-static void take_result(void *unused, struct result *result)
+static void take_result(void *, struct result *result)
 {
     const struct texts reasons = result_reasons(result);
 
-    (void) unused;
     sim_run.reason = arena_strdup(arena, result->reason);
     if (result->analysis->record->events_lost)
         sim_run.defect = arena_strdup(arena, result->analysis->record->defects[0]);
@@ -251,9 +247,8 @@ void sim_prepare(const char *topology, const char *scenario)
     sim_watch_leases(NULL);
 }
 
-void sim_interrupt(void *unused)
+void sim_interrupt(void *)
 {
-    (void) unused;
     sim_signal(SIGINT);
 }
 
@@ -263,9 +258,8 @@ void sim_interrupt_twice(void *unused)
     sim_signal(SIGTERM);
 }
 
-void sim_die(void *unused)
+void sim_die(void *)
 {
-    (void) unused;
     longjmp(death, 1);
 }
 
@@ -290,9 +284,8 @@ static enum status run_or_resume(struct error *err)
 }
 
 /* A failed assert() of the product has written its message to the redirected stderr. */
-static void on_abort(int signal)
+static void on_abort(int)
 {
-    (void) signal;
     dprintf(STDOUT_FILENO, "%s", sim_run.output);
 }
 

@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <openssl/ssl.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -101,7 +102,7 @@ static void reset(SSL *ssl, const char *request)
     char types[128];
 
     read_line("types", types, sizeof types);
-    for (size_t i = 0; i < sizeof resets / sizeof resets[0]; i++) {
+    for (size_t i = 0; i < countof(resets); i++) {
         char wanted[64];
         snprintf(wanted, sizeof wanted, "\"ResetType\": \"%s\"", resets[i].type);
         if (strstr(request, wanted) == NULL ||

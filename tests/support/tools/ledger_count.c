@@ -18,6 +18,7 @@
  */
 #include <glob.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -172,7 +173,7 @@ static void print_losses(const struct losses *losses)
                   {"unplaced", losses->unplaced}};
     struct place all = {0};
 
-    for (size_t i = 0; i < sizeof places / sizeof places[0]; i++) {
+    for (size_t i = 0; i < countof(places); i++) {
         printf("%s=%" PRIu64 " %s_lost=%" PRIu64 " ", places[i].name, places[i].place.acked,
                places[i].name, places[i].place.lost);
         all.acked += places[i].place.acked;
@@ -360,7 +361,7 @@ static int say_writers(char **arguments)
         units_integer(arguments[2], &new, &error) != STATUS_OK)
         return failed(&error);
     struct writers writers = {.old = (uint32_t) old, .new = (uint32_t) new};
-    for (size_t i = 0; i < sizeof looks / sizeof looks[0]; i++)
+    for (size_t i = 0; i < countof(looks); i++)
         if (each_ledger(arguments[0], looks[i], &writers, &error) != STATUS_OK)
             return failed(&error);
     printf("old_clients=%zu ", writers.of_old.count);
@@ -420,7 +421,7 @@ int main(int argc, char **argv)
                  {"aborted", 1, say_aborted},
                  {"row", 2, say_row}};
 
-    for (size_t i = 0; argc > 1 && i < sizeof words / sizeof words[0]; i++)
+    for (size_t i = 0; argc > 1 && i < countof(words); i++)
         if (strcmp(argv[1], words[i].word) == 0 && argc == words[i].arguments + 2)
             return words[i].say(argv + 2);
     return usage();

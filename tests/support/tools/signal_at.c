@@ -12,7 +12,7 @@
  */
 #include <errno.h>
 #include <signal.h>
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -51,7 +51,7 @@ static int signal_of(const char *name)
     } names[] = {
         {"INT", SIGINT}, {"TERM", SIGTERM}, {"HUP", SIGHUP}, {"KILL", SIGKILL}, {"STOP", SIGSTOP}};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (strcmp(names[i].name, name) == 0)
             return names[i].number;
     fprintf(stderr, "signal_at: no signal %s\n", name);

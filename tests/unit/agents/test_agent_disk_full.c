@@ -6,6 +6,7 @@
  */
 #include <fcntl.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -219,6 +220,5 @@ int main(void)
                                   a_disk_that_fills_meanwhile_does_not_hold_up_the_undo,
                                   a_lease_lapses_on_a_full_disk_too, a_start_on_a_full_disk_undoes};
 
-    return run_suite_unless(why, "agent disk full", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "agent disk full", 60, setup, teardown, tests, countof(tests));
 }

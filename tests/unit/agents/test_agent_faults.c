@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -523,7 +524,7 @@ int main(void)
     }
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, setup, teardown);
-    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
+    for (size_t i = 0; i < countof(tests); i++)
         tcase_add_test(cases, tests[i]);
     tcase_add_loop_test(cases, death_at_any_moment_leaves_nothing, 0, 6);
     suite_add_tcase(suite, cases);

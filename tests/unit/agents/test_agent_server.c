@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -344,7 +345,7 @@ START_TEST(nothing_outside_the_spool_is_read)
     char target[256], link[256];
 
     open_session(peer, "run-1");
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; i < countof(names); i++) {
         const char *refusal = agent_refusal(peer, "file.read", read_params(names[i], 0));
         ck_assert_msg(strncmp(refusal, "refused:", 8) == 0, "'%s': %s", names[i], refusal);
     }
@@ -485,7 +486,7 @@ START_TEST(a_fingerprint_has_all_sections)
     open_session(peer, "run-1");
     OWNED_JSON json_t *one = agent_call(peer, "node.fingerprint", NULL);
     OWNED_JSON json_t *other = agent_call(peer, "node.fingerprint", NULL);
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
+    for (size_t i = 0; i < countof(sections); i++)
         ck_assert_msg(json_is_object(json_object_get(one, sections[i])), "no %s", sections[i]);
     /* others may mount and stop things on this host meanwhile; boots and records are ours */
     ck_assert(json_equal(json_object_get(one, "boot_id"), json_object_get(other, "boot_id")));

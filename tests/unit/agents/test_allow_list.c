@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* The policy's list `allow` on a real agent: what it runs and reads for an orchestrator. */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -176,7 +177,7 @@ START_TEST(each_member_of_a_session_must_be_listed)
     agent_fixture_put("policy.yaml", DATABASE(ARCHIVE_LINES));
     open_session("/none", "{'archive': {" ARCHIVE "}}");
     json_decref(agent_call(peer, "postgres.state", NULL));
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         close_session();
         open_session("/none", cases[i][0]);
         expect_unlisted("postgres.state", "{}", cases[i][1]);
@@ -211,7 +212,7 @@ START_TEST(each_parameter_of_a_method_must_be_listed)
     agent_fixture_put("policy.yaml",
                       DATABASE(ARCHIVE_LINES "  - scratch: /s\n  - archiver: get %f\n"));
     open_session("/none", "{}");
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         expect_unlisted(cases[i][0], arena_printf(arena, "{'run': 'r', %s}", cases[i][1]),
                         cases[i][2]);
 }
@@ -226,7 +227,7 @@ START_TEST(a_backup_may_have_any_plain_name)
     OWNED_JSON json_t *result = agent_call(
         peer, "archive.ask", parse("{'argv': ['echo', 'in/2026-1F_2D.json'], 'run': 'r'}"));
     ck_assert_str_eq(json_text(result, "text", ""), "in/2026-1F_2D.json\n");
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+    for (size_t i = 0; i < countof(others); i++)
         expect_unlisted(
             "archive.ask",
             arena_printf(arena, "{'argv': ['echo', 'in/%s.json'], 'run': 'r'}", others[i]),

@@ -2,6 +2,7 @@
 /* tier: fast */
 /* Nothing that a job has started outlives a real agent, except PostgreSQL. */
 #include <signal.h>
+#include <stdcountof.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -256,5 +257,5 @@ int main(void)
                                   postgresql_outlives_the_agent_that_started_it};
 
     postgres_fixture_reap();
-    return run_suite("descendants", 120, setup, teardown, tests, sizeof tests / sizeof tests[0]);
+    return run_suite("descendants", 120, setup, teardown, tests, countof(tests));
 }

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -389,6 +390,5 @@ int main(void)
                                   a_node_says_before_what_it_refuses};
     const char *why = throwaway_isolate();
 
-    return run_suite_unless(why, "lever", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "lever", 60, setup, teardown, tests, countof(tests));
 }

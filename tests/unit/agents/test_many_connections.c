@@ -7,6 +7,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -45,10 +46,10 @@ static int be_backend(void *number)
 }
 
 /* The backends share their memory, which makes them cheap. A postmaster has no such title. */
-static _Noreturn void serve(unsigned backends)
+[[noreturn]] static void serve(unsigned backends)
 {
     static struct {
-        _Alignas(16) char stack[16384];
+        alignas(16) char stack[16384];
         unsigned number;
     } all[BACKENDS];
     sigset_t blocked;
@@ -178,5 +179,5 @@ int main(void)
                                   a_sample_counts_all_backends_and_stays_small};
 
     return run_suite_unless(throwaway_isolate_small(), "many connections", 120, setup, teardown,
-                            tests, sizeof tests / sizeof tests[0]);
+                            tests, countof(tests));
 }

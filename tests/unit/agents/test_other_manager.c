@@ -6,6 +6,7 @@
 #include <libgen.h>
 #include <limits.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/wait.h>
 
@@ -195,5 +196,5 @@ int main(void)
                                   patroni_is_found_by_the_name_of_its_process};
 
     return run_suite_unless(throwaway_isolate(), "other HA managers", 120, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

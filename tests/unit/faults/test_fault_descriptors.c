@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Every descriptor has a valid example and consistent metrics, and the checks find bad ones. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -59,7 +60,7 @@ static bool scale_fits(const struct fault_metric *metric)
                  {"_percent", "%", 1}};
     bool names_unit = false;
 
-    for (size_t i = 0; i < sizeof known / sizeof known[0]; i++) {
+    for (size_t i = 0; i < countof(known); i++) {
         if (!ends_with(metric->key, known[i].suffix))
             continue;
         if (same(metric->unit, known[i].unit))
@@ -132,7 +133,7 @@ START_TEST(bad_examples_are_found)
         {{"c1", NULL, 5000}, "tls=maybe", "maybe"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct fault fault = *fault_find("postgres.wal");
 
         fault.example = cases[i].example;
@@ -163,7 +164,7 @@ START_TEST(bad_metrics_are_found)
         {{none, good, "steps", unscaled, NULL}, "scale"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct fault fault = *fault_find("postgres.wal");
 
         fault.metrics = &cases[i].metrics;

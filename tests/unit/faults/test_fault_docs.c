@@ -7,6 +7,7 @@
 #include <check.h>
 #include <dirent.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -144,7 +145,7 @@ START_TEST(each_page_has_its_title_and_sections)
         char title[64];
         snprintf(title, sizeof title, "# %s\n", (*fault)->name);
         ck_assert_int_eq(strncmp(text, title, strlen(title)), 0);
-        for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
+        for (size_t i = 0; i < countof(sections); i++) {
             if (stress && sections[i].shared_by_stress_workloads)
                 continue;
             at = strstr(at, sections[i].heading);

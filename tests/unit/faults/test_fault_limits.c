@@ -4,6 +4,7 @@
  * back. */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -126,7 +127,7 @@ START_TEST(a_controller_that_the_group_lacks_is_named)
     OWNED_ARENA struct arena *arena = arena_new();
     const char *above = arena_strndup(arena, group, (size_t) (strrchr(group, '/') - group));
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         if (cgroup_version() != CGROUP_V2)
             return; /* there a controller is everywhere or nowhere */
         ck_assert_int_eq(cgroup_set("memory", above, "cgroup.subtree_control", cases[i].word, NULL),
@@ -376,10 +377,8 @@ END_TEST
 
 static int advances;
 
-static enum status count_advance(const void *argument, struct error *err)
+static enum status count_advance(const void *, struct error *)
 {
-    (void) argument;
-    (void) err;
     advances++;
     return STATUS_OK;
 }
@@ -419,6 +418,5 @@ int main(void)
                                   workers_burn_among_the_servers_processes,
                                   workers_that_ended_with_the_server_burnt_until_then};
 
-    return run_suite_unless(why, "limits", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "limits", 60, setup, teardown, tests, countof(tests));
 }

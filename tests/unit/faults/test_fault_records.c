@@ -7,6 +7,7 @@
  *
  * Beside each record, the fixture lists the keys that the undo uses, and those that may be absent.
  */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -34,10 +35,9 @@ static void teardown(void)
     arena_free(arena);
 }
 
-static enum status count_call(const struct fault_context *context, const struct undo_record *record,
-                              struct error *err)
+static enum status count_call(const struct fault_context *, const struct undo_record *,
+                              struct error *)
 {
-    (void) context, (void) record, (void) err;
     calls++;
     return answer;
 }
@@ -140,7 +140,7 @@ START_TEST(an_impossible_handle_never_reaches_the_undo)
                                            {"postgres.slot", "name", "standby"}};
 
     calls = 0;
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         const struct fault fault = harmless(cases[i][0]);
         json_t *record = record_of(fault.name);
         struct error err = {0};

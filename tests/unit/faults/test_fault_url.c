@@ -5,6 +5,7 @@
 #include <check.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -24,7 +25,6 @@
 
 enum { NOBODY = 65534, CONNECTIONS = 7, WAIT_MS = 15000 };
 
-#define COUNT(list) ((int) (sizeof(list) / sizeof(list)[0]))
 #define TEXT(...) arena_printf(fixture->arena, __VA_ARGS__)
 #define APP "user=app password=app-secret"
 
@@ -360,16 +360,17 @@ int main(void)
     postgres_fixture_reap();
     Suite *suite = suite_create("faults by a connection string");
     TCase *pure = tcase_create("parameters");
-    tcase_add_loop_test(pure, harmful_parameters_are_refused, 0, COUNT(refused));
+    tcase_add_loop_test(pure, harmful_parameters_are_refused, 0, (int) countof(refused));
     tcase_add_test(pure, parameters_change_only_if_they_must_and_stay_valid);
     suite_add_tcase(suite, pure);
     if (postgres_fixture_possible(&why)) {
         TCase *cases = tcase_create("server");
         tcase_set_timeout(cases, 60);
         tcase_add_unchecked_fixture(cases, up, down);
-        tcase_add_loop_test(cases, a_fault_takes_effect_within_its_connections, 0, COUNT(uses));
+        tcase_add_loop_test(cases, a_fault_takes_effect_within_its_connections, 0,
+                            (int) countof(uses));
         tcase_add_test(cases, a_fault_ends_with_its_agent);
-        tcase_add_loop_test(cases, clients_log_in_as_libpq_does, 0, COUNT(logins));
+        tcase_add_loop_test(cases, clients_log_in_as_libpq_does, 0, (int) countof(logins));
         tcase_add_test(cases, clients_use_a_unix_socket);
         tcase_add_test(cases, clients_take_a_renewed_token);
         tcase_add_test(cases, clients_follow_a_name);

@@ -2,6 +2,7 @@
 /* tier: unit */
 #include <check.h>
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -390,7 +391,7 @@ START_TEST(a_cgroup_is_read_as_systemctl_and_ls_show_it)
 {
     static const char *const forms[] = {"a/b", "/a/b", "/sys/fs/cgroup/a/b/"};
 
-    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+    for (size_t i = 0; i < countof(forms); i++) {
         const char *text = changed("agent-port: 9999", arena_printf(arena, "cgroup: %s", forms[i]));
 
         ck_assert_str_eq(load(text)->nodes[1].cgroup, "a/b");
@@ -497,7 +498,7 @@ int main(void)
     tcase_add_test(topology, reads_names_roles_logs_and_no_loss);
     tcase_add_test(topology, paths_are_normalized);
     tcase_add_test(topology, a_program_may_have_a_space_in_its_path);
-    tcase_add_loop_test(topology, names_the_mistake, 0, sizeof mistakes / sizeof mistakes[0]);
+    tcase_add_loop_test(topology, names_the_mistake, 0, countof(mistakes));
     tcase_add_test(topology, products_are_found_as_they_spell_themselves);
     tcase_add_test(topology, a_cgroup_is_read_as_systemctl_and_ls_show_it);
     tcase_add_test(topology, braces_of_other_programs_are_no_placeholders);

@@ -22,6 +22,7 @@
  */
 #include <ctype.h>
 #include <curl/curl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -286,7 +287,7 @@ static const struct command {
 
 static const struct command *find(int argc, char **argv)
 {
-    for (size_t i = 0; argc > 3 && i < sizeof commands / sizeof commands[0]; i++)
+    for (size_t i = 0; argc > 3 && i < countof(commands); i++)
         if (strcmp(commands[i].name, argv[1]) == 0 && commands[i].arguments == argc - 4)
             return &commands[i];
     return NULL;

@@ -77,23 +77,20 @@ static void set_method(CURL *curl, const struct request *request)
 }
 
 /* Who is killed takes along what he had sent and nobody has got: it must not arrive later. */
-static int take_socket(void *argument, curl_socket_t fd, curlsocktype purpose)
+static int take_socket(void *, curl_socket_t fd, curlsocktype)
 {
     const struct linger at_once = {.l_onoff = 1};
 
-    (void) argument;
-    (void) purpose;
     return setsockopt(fd, SOL_SOCKET, SO_LINGER, &at_once, sizeof at_once) == 0
                ? CURL_SOCKOPT_OK
                : CURL_SOCKOPT_ERROR;
 }
 
 /* In order, when all has been said. */
-static int close_socket(void *argument, curl_socket_t fd)
+static int close_socket(void *, curl_socket_t fd)
 {
     const struct linger as_usual = {0};
 
-    (void) argument;
     return setsockopt(fd, SOL_SOCKET, SO_LINGER, &as_usual, sizeof as_usual) | close(fd);
 }
 

@@ -3,7 +3,6 @@
 #ifndef ORDEAL_TOPOLOGIES_ARCHIVE_S3_S3_H
 #define ORDEAL_TOPOLOGIES_ARCHIVE_S3_S3_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 
@@ -30,13 +29,12 @@ struct s3_place {
  * What an archiver's own configuration says. STATUS_UNSUPPORTED: it names no bucket, or one that
  * only the archiver can use.
  */
-MUST_CHECK enum status s3_read_config(struct arena *arena, const struct archiver *archiver,
-                                      const char *path, struct s3_place *ret_place,
-                                      struct error *err);
+enum status s3_read_config(struct arena *arena, const struct archiver *archiver, const char *path,
+                           struct s3_place *ret_place, struct error *err);
 
 /* It may leave the key out, where its machine has a role; nobody else can ask then. */
-MUST_CHECK enum status s3_require_key(const struct archiver *archiver, const char *path,
-                                      const struct s3_place *place, struct error *err);
+enum status s3_require_key(const struct archiver *archiver, const char *path,
+                           const struct s3_place *place, struct error *err);
 
 struct s3_object {
     const char *name; /* its key without the repository's prefix */
@@ -51,18 +49,16 @@ struct s3_page {
 };
 
 /* The first objects whose names start with `begin` and sort after `after`, which may be "". */
-MUST_CHECK enum status s3_list(struct arena *arena, const struct s3_place *place, const char *begin,
-                               const char *after, struct s3_page *ret_page, struct error *err);
-MUST_CHECK enum status s3_get(const struct s3_place *place, const char *name, FILE *file,
-                              struct error *err);
+enum status s3_list(struct arena *arena, const struct s3_place *place, const char *begin,
+                    const char *after, struct s3_page *ret_page, struct error *err);
+enum status s3_get(const struct s3_place *place, const char *name, FILE *file, struct error *err);
 /* The file is at its begin. */
-MUST_CHECK enum status s3_put(const struct s3_place *place, const char *name, FILE *file,
-                              struct error *err);
-MUST_CHECK enum status s3_exists(const struct s3_place *place, const char *name, bool *ret_exists,
-                                 struct error *err);
+enum status s3_put(const struct s3_place *place, const char *name, FILE *file, struct error *err);
+enum status s3_exists(const struct s3_place *place, const char *name, bool *ret_exists,
+                      struct error *err);
 /* The store makes the copy itself. */
-MUST_CHECK enum status s3_duplicate(const struct s3_place *place, const char *from, const char *to,
-                                    struct error *err);
-MUST_CHECK enum status s3_remove(const struct s3_place *place, const char *name, struct error *err);
+enum status s3_duplicate(const struct s3_place *place, const char *from, const char *to,
+                         struct error *err);
+enum status s3_remove(const struct s3_place *place, const char *name, struct error *err);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: MIT */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -83,7 +84,7 @@ static enum status read_ini(const struct archiver_s3 *names, const char *path, j
     char value[LINE_SIZE];
     enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < sizeof wanted / sizeof wanted[0] && status == STATUS_OK; i++) {
+    for (size_t i = 0; i < countof(wanted) && status == STATUS_OK; i++) {
         status = read_one(path, wanted[i], value, sizeof value, err);
         if (wanted[i] != NULL)
             json_object_set_new(settings, wanted[i], json_string_nocheck(value));

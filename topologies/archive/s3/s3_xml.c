@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/archive/s3/s3_xml.h"
 
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -64,7 +65,7 @@ static bool read_entity(struct parser *parser)
     static const char *const entities[][2] = {
         {"lt;", "<"}, {"gt;", ">"}, {"amp;", "&"}, {"quot;", "\""}, {"apos;", "'"}};
 
-    for (size_t i = 0; i < sizeof entities / sizeof entities[0]; i++)
+    for (size_t i = 0; i < countof(entities); i++)
         if (take(parser, entities[i][0])) {
             buffer_puts(&parser->text, entities[i][1]);
             return true;

@@ -9,7 +9,7 @@
 #include "lib/base/utf8.h"
 #include "lib/pg/pg.h"
 
-#define ROOM_BYTES (INT64_C(16) * 1024 * 1024) /* a WAL segment */
+static constexpr int64_t ROOM_BYTES = INT64_C(16) * 1024 * 1024; /* a WAL segment */
 
 static void rule(struct ruling *ruling, enum decision decision, const struct ha_member *node,
                  const char *format, ...) PRINTF_LIKE(4, 5);

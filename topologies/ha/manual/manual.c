@@ -391,14 +391,13 @@ static enum status manual_attend(struct ha *ha, struct error *err)
     return attend_trouble(runbook, quiet, writes_known, err);
 }
 
-static void manual_switchover(struct ha *ha, const struct topology_node *from,
+static void manual_switchover(struct ha *ha, const struct topology_node *,
                               const struct topology_node *to, ha_switched *done, void *argument)
 {
     static const struct error busy = {.code = STATUS_REFUSED,
                                       .message = "another switchover is in progress"};
     struct runbook *runbook = ha->private_state;
 
-    (void) from;
     if (runbook->switchover.done != NULL) {
         done(argument, NULL, &busy);
         return;

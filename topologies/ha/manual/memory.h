@@ -56,8 +56,8 @@ bool memory_complete(const struct memory *memory, const struct ha_state *state,
 /* The members of the event ha.memory from `primary` to `votes`; the others are zero. */
 struct saved_memory memory_save(struct arena *arena, const struct memory *memory);
 /* The reverse, with the nodes of `state`. False: its primary is none of them. */
-MUST_CHECK bool memory_recall(struct memory *memory, struct arena *arena,
-                              const struct ha_state *state, const struct saved_memory *saved);
+[[nodiscard]] bool memory_recall(struct memory *memory, struct arena *arena,
+                                 const struct ha_state *state, const struct saved_memory *saved);
 /* NULL for an unknown name, and for NULL. */
 const struct ha_member *memory_member_named(const struct ha_state *state, const char *name);
 

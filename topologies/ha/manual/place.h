@@ -22,11 +22,11 @@ struct place place_of(struct arena *arena, const struct ha_state *state,
                       const struct ha_member *member);
 /* These two write a place into the event ha.memory, and read it back. */
 json_t *place_save(const struct place *place);
-MUST_CHECK enum status place_recall(struct arena *arena, const struct ha_state *state,
-                                    const struct ha_member *member, struct values places,
-                                    struct place *ret_place, struct error *err);
+enum status place_recall(struct arena *arena, const struct ha_state *state,
+                         const struct ha_member *member, struct values places,
+                         struct place *ret_place, struct error *err);
 /* STATUS_REFUSED if a failover of this healthy cluster could not be completed. */
-MUST_CHECK enum status place_check_failover(const struct ha *ha, const struct ha_state *state,
-                                            struct error *err);
+enum status place_check_failover(const struct ha *ha, const struct ha_state *state,
+                                 struct error *err);
 
 #endif

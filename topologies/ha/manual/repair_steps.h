@@ -15,21 +15,19 @@ struct repair_step {
 };
 
 /* STATUS_EXISTS: a rewind or rebuild has not begun, and the member's data is unchanged. */
-MUST_CHECK enum status repair_take_step(const struct repair_step *step, enum repair repair,
-                                        struct error *err);
+enum status repair_take_step(const struct repair_step *step, enum repair repair, struct error *err);
 /* A server that is still starting after `wait_ms` is no error: from then on its progress counts. */
-MUST_CHECK enum status repair_start_server(const struct repair_step *step, int64_t wait_ms,
-                                           struct error *err);
+enum status repair_start_server(const struct repair_step *step, int64_t wait_ms, struct error *err);
 /* A copy cannot be resumed, so it may stand still for all the time that is left. Takes `params`. */
-MUST_CHECK enum status repair_call_copy(const struct repair_step *step, const char *method,
-                                        json_t *params, json_t **ret_reply, struct error *err);
+enum status repair_call_copy(const struct repair_step *step, const char *method, json_t *params,
+                             json_t **ret_reply, struct error *err);
 /* It replays all its WAL first, and takes writes then. `ret_state` lives as long as the runbook. */
-MUST_CHECK enum status repair_start_primary(const struct repair_step *step,
-                                            struct ha_state *ret_state, struct error *err);
+enum status repair_start_primary(const struct repair_step *step, struct ha_state *ret_state,
+                                 struct error *err);
 
 /* ---- repair_source.c ---- */
 
 /* Before a rewind or a rebuild. After an error none may begin; runbook.source has a lasting one. */
-MUST_CHECK enum status repair_check_source(const struct repair_step *step, struct error *err);
+enum status repair_check_source(const struct repair_step *step, struct error *err);
 
 #endif

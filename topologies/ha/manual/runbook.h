@@ -90,14 +90,14 @@ const char *runbook_run(const struct runbook *runbook);
 /* The slot of a standby that names no other: its name with "-" turned into "_". */
 char *runbook_slot(struct arena *arena, const struct topology_node *node);
 /* A step failed: pass an abort on in `err`; report any other problem once, for a later retry. */
-MUST_CHECK enum status runbook_hold(struct runbook *runbook, const char *node, const char *what,
-                                    const struct error *problem, struct error *err);
+enum status runbook_hold(struct runbook *runbook, const char *node, const char *what,
+                         const struct error *problem, struct error *err);
 /* Does the promise count on a synchronous standby? */
 bool runbook_needs_standby(const struct runbook *runbook);
 struct care *runbook_care(struct runbook *runbook, const struct topology_node *node);
 /* Ask all members and learn from what they say; the state lives in `arena`. */
-MUST_CHECK enum status runbook_poll(struct runbook *runbook, struct arena *arena,
-                                    struct ha_state *ret_state, struct error *err);
+enum status runbook_poll(struct runbook *runbook, struct arena *arena, struct ha_state *ret_state,
+                         struct error *err);
 /* Everything is about this primary from now on. */
 void runbook_remember(struct runbook *runbook, const struct ha_state *state,
                       const struct ha_member *primary);
@@ -107,9 +107,9 @@ void runbook_remember(struct runbook *runbook, const struct ha_state *state,
  * without anything that shows a wait. Where the topology promises no quorum, an acknowledgement is
  * enough.
  */
-MUST_CHECK enum status runbook_judge_commit(const struct runbook *runbook,
-                                            const struct postgres_quorum_wait_reply *commit,
-                                            struct error *err);
+enum status runbook_judge_commit(const struct runbook *runbook,
+                                 const struct postgres_quorum_wait_reply *commit,
+                                 struct error *err);
 
 /* ---- for the process that ends this run, should this one die ---- */
 
@@ -120,11 +120,11 @@ MUST_CHECK enum status runbook_judge_commit(const struct runbook *runbook,
  */
 void runbook_note(struct runbook *runbook);
 /* Know what that event told. */
-MUST_CHECK enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
-                                      const json_t *event, struct error *err);
+enum status runbook_recall(struct runbook *runbook, const struct ha_state *state,
+                           const json_t *event, struct error *err);
 /* After that: marks later former primaries as deposed. STATUS_CONFLICT if no repair is safe. */
-MUST_CHECK enum status runbook_heed_changes(struct runbook *runbook, const struct ha_state *state,
-                                            struct error *err);
+enum status runbook_heed_changes(struct runbook *runbook, const struct ha_state *state,
+                                 struct error *err);
 
 /* ---- layout ---- */
 
@@ -141,17 +141,17 @@ bool runbook_cascades(struct runbook *runbook, const struct ha_member *member);
 void runbook_place_patient(struct runbook *runbook, const struct ha_state *state,
                            const struct ha_member *member, const struct ha_member *primary);
 /* Create and drop slots as the places require; says whether nothing was left to do. */
-MUST_CHECK enum status runbook_tidy_slots(struct runbook *runbook, const struct ha_state *state,
-                                          bool *ret_right, struct error *err);
+enum status runbook_tidy_slots(struct runbook *runbook, const struct ha_state *state,
+                               bool *ret_right, struct error *err);
 
 /* ---- endpoint ---- */
 
 /* On all client nodes that are connected; only noted when the topology routes by itself. */
-MUST_CHECK enum status runbook_close_endpoint(struct runbook *runbook, struct error *err);
+enum status runbook_close_endpoint(struct runbook *runbook, struct error *err);
 /* Repeats the last change for a client node that has missed it, and is connected again. */
 void runbook_route_returned(struct runbook *runbook);
-MUST_CHECK enum status runbook_open_endpoint(struct runbook *runbook,
-                                             const struct topology_node *node, struct error *err);
+enum status runbook_open_endpoint(struct runbook *runbook, const struct topology_node *node,
+                                  struct error *err);
 
 /* ---- fencing ---- */
 
@@ -161,37 +161,35 @@ struct fencing {
     char text[512];
 };
 /* By the path that the topology declares; what went wrong stands in the text. */
-MUST_CHECK enum status runbook_fence(struct runbook *runbook, const struct topology_node *node,
-                                     struct fencing *ret_fencing, struct error *err);
+enum status runbook_fence(struct runbook *runbook, const struct topology_node *node,
+                          struct fencing *ret_fencing, struct error *err);
 /* runbook_fence() with its event. A primary that was replaced is marked as deposed. */
-MUST_CHECK enum status runbook_fence_and_report(struct runbook *runbook,
-                                                const struct topology_node *node, const char *why,
-                                                struct fencing *ret_fencing, struct error *err);
+enum status runbook_fence_and_report(struct runbook *runbook, const struct topology_node *node,
+                                     const char *why, struct fencing *ret_fencing,
+                                     struct error *err);
 /* The power agent's word for a node: off, cut, on. STATUS_UNSUPPORTED without a power driver. */
-MUST_CHECK enum status runbook_power(struct runbook *runbook, const struct topology_node *node,
-                                     const char *word, struct error *err);
+enum status runbook_power(struct runbook *runbook, const struct topology_node *node,
+                          const char *word, struct error *err);
 
 /* ---- failover ---- */
 
 /* The part that follows the fencing. */
-MUST_CHECK enum status runbook_replace_primary(struct runbook *runbook,
-                                               const struct ha_state *state, bool fenced,
-                                               struct error *err);
+enum status runbook_replace_primary(struct runbook *runbook, const struct ha_state *state,
+                                    bool fenced, struct error *err);
 /* Carries out the requested switchover, and answers it. */
 void runbook_switch_over(struct runbook *runbook);
 /* Go on with a failover that stands in STAGE_PROMOTING or STAGE_OPENING. */
-MUST_CHECK enum status runbook_fail_over_further(struct runbook *runbook,
-                                                 const struct ha_state *state, struct error *err);
+enum status runbook_fail_over_further(struct runbook *runbook, const struct ha_state *state,
+                                      struct error *err);
 /* No failover is under way, and the last acknowledgement is younger than `detect` + `grace_ms`. */
 bool runbook_sees_writes(const struct runbook *runbook, int64_t grace_ms);
 /* Decide about a look and do it; asks the primary for a commit where that decides. */
-MUST_CHECK enum status runbook_act(struct runbook *runbook, const struct ha_state *state,
-                                   bool writes_known, struct error *err);
+enum status runbook_act(struct runbook *runbook, const struct ha_state *state, bool writes_known,
+                        struct error *err);
 
 /* ---- recovery ---- */
 
 /* Until ha_healthy() and an open endpoint; STATUS_TIMEOUT says what is missing. */
-MUST_CHECK enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns,
-                                       struct error *err);
+enum status runbook_recover(struct runbook *runbook, int64_t deadline_ns, struct error *err);
 
 #endif

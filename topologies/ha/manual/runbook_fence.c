@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -68,9 +69,8 @@ static const char **fill_arguments(struct arena *arena, const char *const *scrip
     return argv;
 }
 
-static void set_flag(void *argument, short events)
+static void set_flag(void *argument, short)
 {
-    (void) events;
     *(bool *) argument = true;
 }
 
@@ -146,7 +146,7 @@ static enum status try_path(struct runbook *runbook, const struct topology_node 
     enum status status = STATUS_UNSUPPORTED;
 
     fencing->path = path;
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+    for (size_t i = 0; i < countof(paths); i++)
         if (strcmp(paths[i].name, path) == 0)
             status = paths[i].way(runbook, node, &problem);
     fencing->fenced = status == STATUS_OK;

@@ -8,7 +8,7 @@
 /* Before the standbys are repointed: notes those that have received WAL beyond the fork. */
 void runbook_note_fork(struct runbook *runbook, const struct ha_state *state);
 /* Starts each of those once, if it is down before it has replayed anything beyond the fork. */
-MUST_CHECK enum status runbook_restart_at_fork(struct runbook *runbook,
-                                               const struct ha_state *state, struct error *err);
+enum status runbook_restart_at_fork(struct runbook *runbook, const struct ha_state *state,
+                                    struct error *err);
 
 #endif

@@ -3,6 +3,7 @@
  * The runbook's knowledge in the run's journal. Most of it comes from looks at the healthy cluster
  * and could not be asked any more: a process that ends the run of one that died begins with it.
  */
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -59,7 +60,7 @@ static bool recall_stage(struct runbook *runbook, const struct ha_state *state,
 {
     const struct ha_member *chosen = memory_member_named(state, saved->chosen);
 
-    for (size_t i = 0; i < sizeof stages / sizeof stages[0]; i++)
+    for (size_t i = 0; i < countof(stages); i++)
         if (strcmp(stages[i], saved->stage) == 0)
             runbook->stage = (enum stage) i;
     runbook->chosen = chosen == NULL ? NULL : chosen->node;

@@ -16,8 +16,8 @@ const char *runbook_restore_command(const struct runbook *runbook,
  * Restores the archive if no member has data, apart from a kept one. While ha.kept.node is set
  * afterward, no member may be repaired; an error then says why that one stays kept.
  */
-MUST_CHECK enum status runbook_restore(struct runbook *runbook, const struct ha_state *state,
-                                       int64_t deadline_ns, struct error *err);
+enum status runbook_restore(struct runbook *runbook, const struct ha_state *state,
+                            int64_t deadline_ns, struct error *err);
 
 enum kept_start {
     START_DONE,     /* the member is the primary already, and only the others are left to rebuild */
@@ -25,12 +25,11 @@ enum kept_start {
     START_FROM_COPY /* from the copy that it has set aside */
 };
 /* STATUS_REFUSED if the node keeps no data, or the start could cost newer data without consent. */
-MUST_CHECK enum status runbook_may_start_from(const struct ha_state *state,
-                                              const struct topology_node *node, bool with_run,
-                                              bool risk_all_data, enum kept_start *ret_from,
-                                              struct error *err);
-MUST_CHECK enum status runbook_start_from(struct runbook *runbook, const struct ha_state *state,
-                                          const struct topology_node *node, enum kept_start from,
-                                          struct error *err);
+enum status runbook_may_start_from(const struct ha_state *state, const struct topology_node *node,
+                                   bool with_run, bool risk_all_data, enum kept_start *ret_from,
+                                   struct error *err);
+enum status runbook_start_from(struct runbook *runbook, const struct ha_state *state,
+                               const struct topology_node *node, enum kept_start from,
+                               struct error *err);
 
 #endif

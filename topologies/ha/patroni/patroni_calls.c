@@ -88,13 +88,11 @@ static struct call *keep(struct call call)
     return kept;
 }
 
-static void on_got(void *argument, enum status status, const json_t *result,
-                   const struct error *error)
+static void on_got(void *argument, enum status status, const json_t *result, const struct error *)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     struct call *call = argument;
 
-    (void) error;
     call->got(call->argument,
               status == STATUS_OK ? body_of(REPLY_OF(arena, ha_request, result)) : NULL);
     free(call);

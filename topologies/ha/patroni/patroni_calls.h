@@ -17,8 +17,8 @@ struct patroni_replies {
 };
 
 /* GET on every database node at once. Fails only when the run is aborted. */
-MUST_CHECK enum status patroni_ask_all(struct ha *ha, struct arena *arena, const char *path,
-                                       struct patroni_replies *ret_answers, struct error *err);
+enum status patroni_ask_all(struct ha *ha, struct arena *arena, const char *path,
+                            struct patroni_replies *ret_answers, struct error *err);
 /* The same on one node, without blocking; `body` is borrowed, and NULL without a usable answer. */
 void patroni_ask(struct ha *ha, const struct topology_node *node, const char *path,
                  void (*done)(void *argument, const json_t *body), void *argument);

@@ -10,8 +10,8 @@ const char *patroni_leader(const json_t *cluster);
 /* Whether the tags of an entry of `members` allow its promotion. */
 bool patroni_may_lead(const json_t *member);
 /* STATUS_REFUSED unless the members that can lead are exactly the topology's database nodes. */
-MUST_CHECK enum status patroni_match_members(const json_t *cluster, const struct topology *topology,
-                                             struct error *err);
+enum status patroni_match_members(const json_t *cluster, const struct topology *topology,
+                                  struct error *err);
 /* Notes in each member of `state` what its tags rule out. */
 void patroni_read_tags(const json_t *cluster, struct ha_state *state);
 /* Why Patroni could not handle a failure now, or NULL. `state` has exactly one primary. */

@@ -2,6 +2,7 @@
 #include "topologies/ha/patroni/patroni_config.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -89,7 +90,7 @@ const char *patroni_overridden(struct arena *arena, const json_t *json,
     const int64_t given[] = {as_written.ttl, as_written.loop_wait, as_written.retry_timeout};
     const char *text = NULL;
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         if (given[i] != used[i])
             text = arena_printf(arena, "%s %s %" PRId64 " instead of %" PRId64,
                                 text == NULL ? "Patroni uses" : arena_printf(arena, "%s,", text),

@@ -2,6 +2,7 @@
 #include "topologies/lab/node/host_mounts.h"
 
 #include <errno.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mount.h>
 
@@ -13,7 +14,7 @@ static bool comes_and_goes(const char *point)
 {
     static const char *const folders[] = {"/tmp", "/var/tmp", "/media", "/mnt", "/run"};
 
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++)
+    for (size_t i = 0; i < countof(folders); i++)
         if (strcmp(point, folders[i]) != 0 && path_is_within(point, folders[i]))
             return true;
     return false;

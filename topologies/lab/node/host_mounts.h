@@ -12,6 +12,6 @@
  * In a mount namespace of our own: without the mounts below folders where people and sessions mount
  * things, unless one of `needed` (absolute paths, NULL ends them) lies in them.
  */
-MUST_CHECK enum status host_mounts_drop(const char *const *needed, struct error *err);
+enum status host_mounts_drop(const char *const *needed, struct error *err);
 
 #endif

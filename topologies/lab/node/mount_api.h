@@ -7,8 +7,6 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_NODE_MOUNT_API_H
 #define ORDEAL_TOPOLOGIES_LAB_NODE_MOUNT_API_H
 
-#include <stdbool.h>
-
 /* The descriptor of a new mount of the device, which is not attached anywhere. */
 int mount_open_device(const char *type, const char *device);
 /* The descriptor of a detached bind mount of the path; `recursive`: with the mounts below it. */

@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -119,12 +120,11 @@ static enum status set_clocks(const struct node_boot *boot, struct error *err)
 }
 
 /* From here on what the node says goes to a log on its own volume. */
-static enum status open_log(const struct node_boot *boot, struct error *err)
+static enum status open_log(const struct node_boot *, struct error *err)
 {
     OWNED_FD int fd =
         open(NODE_SYSTEM "/node.log", O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
-    (void) boot;
     if (fd < 0 || dup2(fd, 1) < 0 || dup2(fd, 2) < 0)
         return error_system(err, "could not open " NODE_SYSTEM "/node.log");
     return STATUS_OK;
@@ -144,7 +144,7 @@ static enum status boot_node(const struct node_boot *boot, pid_t host_pid, struc
 {
     char text[32];
 
-    for (size_t i = 0; i < sizeof(boot_steps) / sizeof(boot_steps[0]); i++)
+    for (size_t i = 0; i < countof(boot_steps); i++)
         TRY(boot_steps[i](boot, err));
     snprintf(text, sizeof(text), "up %d", (int) host_pid);
     tell(boot, text);
@@ -171,7 +171,7 @@ const char *const *node_agent_argv(struct arena *arena, const struct lab_node *n
         "--state",
         state,
     };
-    const char **copy = arena_array(arena, sizeof(argv) / sizeof(argv[0]) + 1, sizeof(char *));
+    const char **copy = arena_array(arena, countof(argv) + 1, sizeof(char *));
 
     memcpy(copy, argv, sizeof(argv));
     return copy;
@@ -236,12 +236,11 @@ static void service_ended(struct service *service, int wait_status)
     loop_at(service->node->loop, deadline_in_ms(RESTART_MS), start_service, service);
 }
 
-static void reap(void *argument, int signal)
+static void reap(void *argument, int)
 {
     struct node *node = argument;
     int wait_status = 0;
 
-    (void) signal;
     for (pid_t pid = waitpid(-1, &wait_status, WNOHANG); pid > 0;
          pid = waitpid(-1, &wait_status, WNOHANG))
         for (size_t i = 0; i < node->service_count; i++)
@@ -249,12 +248,11 @@ static void reap(void *argument, int signal)
                 service_ended(&node->services[i], wait_status);
 }
 
-static void on_channel(void *argument, short events)
+static void on_channel(void *argument, short)
 {
     struct node *node = argument;
     char text[16] = "";
 
-    (void) events;
     if (recv(node->boot->channel, text, sizeof(text) - 1, 0) <= 0) {
         loop_stop(node->loop); /* no supervisor, no node */
         return;
@@ -303,7 +301,7 @@ static void close_others(const struct node_boot *boot)
 {
     int kept[] = {
         2, boot->channel, boot->host_proc, boot->system_image, boot->data_image, boot->wal_image};
-    enum { KEPT = sizeof(kept) / sizeof(kept[0]) };
+    enum { KEPT = countof(kept) };
 
     qsort(kept, KEPT, sizeof(kept[0]), by_number);
     for (int i = 0; i < KEPT; i++) {

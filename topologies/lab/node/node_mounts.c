@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -120,7 +121,7 @@ static const struct {
 
 static enum status mount_own(struct error *err)
 {
-    for (size_t i = 0; i < sizeof(own_mounts) / sizeof(own_mounts[0]); i++)
+    for (size_t i = 0; i < countof(own_mounts); i++)
         if (mount(own_mounts[i].type, own_mounts[i].where, own_mounts[i].type, own_mounts[i].flags,
                   own_mounts[i].options) < 0)
             return error_system(err, "could not mount %s on %s", own_mounts[i].type,

@@ -12,6 +12,6 @@
 #define NODE_PROGRAMS "/run/ordeal/bin"
 
 /* In the node's own mount namespace, whose mounts do not propagate. */
-MUST_CHECK enum status node_mount_all(const struct node_boot *boot, struct error *err);
+enum status node_mount_all(const struct node_boot *boot, struct error *err);
 
 #endif

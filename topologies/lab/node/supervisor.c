@@ -164,11 +164,10 @@ static void reaped(struct supervisor *supervisor, pid_t pid, int wait_status)
     loop_at(supervisor->loop, deadline_in_ms(RESTART_MS), power_agent_start, supervisor);
 }
 
-static void on_child(void *argument, int signal)
+static void on_child(void *argument, int)
 {
     int wait_status = 0;
 
-    (void) signal;
     for (pid_t pid = waitpid(-1, &wait_status, WNOHANG); pid > 0;
          pid = waitpid(-1, &wait_status, WNOHANG))
         reaped(argument, pid, wait_status);

@@ -24,11 +24,10 @@
 #include "topologies/lab/lab.h"
 
 /* Returns when it is ready to be asked. */
-MUST_CHECK enum status supervisor_start(const struct lab_spec *spec,
-                                        const struct lab_programs *programs,
-                                        struct process *ret_process, struct error *err);
+enum status supervisor_start(const struct lab_spec *spec, const struct lab_programs *programs,
+                             struct process *ret_process, struct error *err);
 /* Ask the supervisor of a lab and wait for the answer; the result may be NULL. */
-MUST_CHECK enum status supervisor_ask(const char *lab, json_t *request, int64_t timeout_ms,
-                                      json_t **ret_result, struct error *err);
+enum status supervisor_ask(const char *lab, json_t *request, int64_t timeout_ms,
+                           json_t **ret_result, struct error *err);
 
 #endif

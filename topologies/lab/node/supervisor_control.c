@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
@@ -86,11 +87,10 @@ static json_t *power_node_status(const struct supervisor *supervisor)
     return status;
 }
 
-static void on_status(struct supervisor *supervisor, const json_t *request, int client)
+static void on_status(struct supervisor *supervisor, const json_t *, int client)
 {
     json_t *nodes = json_array();
 
-    (void) request;
     for (size_t i = 0; i < supervisor->slot_count; i++)
         json_array_append_new(nodes, status_of(&supervisor->slots[i]));
     json_array_append_new(nodes, power_node_status(supervisor));
@@ -158,10 +158,8 @@ static void on_agent(struct supervisor *supervisor, const json_t *request, int c
         control_refuse(client, &err);
 }
 
-static void on_keep(struct supervisor *supervisor, const json_t *request, int client)
+static void on_keep(struct supervisor *, const json_t *, int client)
 {
-    (void) supervisor;
-    (void) request;
     prctl(PR_SET_PDEATHSIG, 0);
     control_answer(client, NULL);
 }
@@ -184,7 +182,7 @@ static void dispatch(struct supervisor *supervisor, const char *text, size_t len
         return;
     }
     const char *name = json_text(request, "request", "");
-    for (size_t i = 0; i < sizeof(requests) / sizeof(requests[0]); i++)
+    for (size_t i = 0; i < countof(requests); i++)
         if (strcmp(requests[i].name, name) == 0) {
             requests[i].call(supervisor, request, client);
             return;
@@ -193,13 +191,12 @@ static void dispatch(struct supervisor *supervisor, const char *text, size_t len
     control_refuse(client, &err);
 }
 
-static void on_client(void *argument, short events)
+static void on_client(void *argument, short)
 {
     struct client *client = argument;
     ssize_t length = recv(client->fd, client->text + client->length,
                           sizeof(client->text) - client->length, MSG_DONTWAIT);
 
-    (void) events;
     if (length > 0)
         client->length += (size_t) length;
     const char *end = memchr(client->text, '\n', client->length);
@@ -213,13 +210,12 @@ static void on_client(void *argument, short events)
     free(client);
 }
 
-static void on_listener(void *argument, short events)
+static void on_listener(void *argument, short)
 {
     struct supervisor *supervisor = argument;
     int fd = accept4(supervisor->listener, NULL, NULL, SOCK_CLOEXEC);
     struct client *client = fd < 0 ? NULL : calloc(1, sizeof(*client));
 
-    (void) events;
     if (client == NULL) {
         owned_close_fd(&fd);
         return;

@@ -262,13 +262,12 @@ static void has_booted(struct slot *slot, const char *pid)
     finish(slot, SLOT_ON);
 }
 
-static void on_channel(void *argument, short events)
+static void on_channel(void *argument, short)
 {
     struct slot *slot = argument;
     char text[NODE_MESSAGE_MAX] = "";
     struct error err = {0};
 
-    (void) events;
     ssize_t length = recv(slot->channel, text, sizeof(text) - 1, MSG_DONTWAIT);
     if (length > 0 && strncmp(text, "up ", 3) == 0) {
         has_booted(slot, text + 3);

@@ -55,10 +55,10 @@ void slot_boot(struct slot *slot, bool start_agent, int client);
 void slot_stop(struct slot *slot, bool cut, int64_t at_ns, int client);
 /* A child ended: true when it was this slot's init. */
 bool slot_reaped(struct slot *slot, pid_t pid, int wait_status);
-MUST_CHECK enum status slot_agent(struct slot *slot, struct error *err);
+enum status slot_agent(struct slot *slot, struct error *err);
 void power_agent_start(void *argument); /* the supervisor, as a timer gives it */
 
-MUST_CHECK enum status control_listen(struct supervisor *supervisor, struct error *err);
+enum status control_listen(struct supervisor *supervisor, struct error *err);
 /* Send, then close the client; -1 is nobody. `result` is given away and may be NULL. */
 void control_answer(int client, json_t *result);
 void control_refuse(int client, const struct error *err);

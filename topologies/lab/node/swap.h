@@ -14,8 +14,8 @@
 #include "lib/base/error.h"
 
 /* Make the file and swap to it. Nothing is left when it fails: not every file system can do it. */
-MUST_CHECK enum status swap_start(const char *path, int64_t bytes, struct error *err);
+enum status swap_start(const char *path, int64_t bytes, struct error *err);
 /* Switch off all swap files below the folder; fine when there are none. */
-MUST_CHECK enum status swap_end(const char *folder, struct error *err);
+enum status swap_end(const char *folder, struct error *err);
 
 #endif

@@ -3,6 +3,7 @@
 
 #include <fcntl.h>
 #include <net/if.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -35,7 +36,7 @@ static void no_ipv6(void)
     static const char *const files[] = {"/proc/sys/net/ipv6/conf/all/disable_ipv6",
                                         "/proc/sys/net/ipv6/conf/default/disable_ipv6"};
 
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+    for (size_t i = 0; i < countof(files); i++) {
         OWNED_FD int fd = open(files[i], O_WRONLY | O_CLOEXEC);
 
         if (fd >= 0 && write(fd, "1", 1) != 1)

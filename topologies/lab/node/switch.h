@@ -9,7 +9,6 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_SWITCH_H
 #define ORDEAL_TOPOLOGIES_LAB_SWITCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -17,21 +16,20 @@
 
 #define SWITCH_NAME "switch"
 
-MUST_CHECK enum status switch_create(const char *address, struct error *err);
+enum status switch_create(const char *address, struct error *err);
 /* A link from the switch to process `pid` (of this PID namespace), which is in the node's. */
-MUST_CHECK enum status switch_connect(const char *node, const char *address, pid_t pid,
-                                      struct error *err);
+enum status switch_connect(const char *node, const char *address, pid_t pid, struct error *err);
 /* Pull the plug: what the node sends from now on goes nowhere. */
-MUST_CHECK enum status switch_unplug(const char *node, struct error *err);
+enum status switch_unplug(const char *node, struct error *err);
 bool switch_has(const char *node);
 /*
  * Of a node that is dead. Its network namespace can outlive it: sockets that were left without a
  * process go on sending into the void for up to 100 s (tcp_orphan_retries).
  */
-MUST_CHECK enum status switch_remove(const char *node, struct error *err);
+enum status switch_remove(const char *node, struct error *err);
 /* In the node: lo and eth0 up. */
-MUST_CHECK enum status switch_node_up(const char *address, struct error *err);
+enum status switch_node_up(const char *address, struct error *err);
 /* What a device of this namespace sends, in bytes a second; 0: as fast as it can. */
-MUST_CHECK enum status switch_limit(const char *device, int64_t rate, struct error *err);
+enum status switch_limit(const char *device, int64_t rate, struct error *err);
 
 #endif

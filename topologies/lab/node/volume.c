@@ -246,8 +246,7 @@ static void clear_when_unused(const char *device)
     char layer[NAME_SIZE];
 
     if (fd >= 0 && name_layer(fd, layer)) {
-        enum status ignored = mapper_remove(layer, NULL); /* the loop device is counted */
-        (void) ignored;
+        (void) mapper_remove(layer, NULL); /* the loop device is counted */
     }
     if (fd >= 0)
         ioctl(fd, LOOP_CLR_FD, 0); /* refused when it has cleared itself meanwhile */

@@ -8,6 +8,6 @@
 #include "topologies/lab/lab.h"
 
 /* The caller holds the lock. */
-MUST_CHECK enum status lab_clear(const char *name, struct error *err);
+enum status lab_clear(const char *name, struct error *err);
 
 #endif

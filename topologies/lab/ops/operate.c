@@ -140,7 +140,7 @@ static enum status find_init(const char *name, const char *node, pid_t *ret_pid,
 }
 
 /* Everything that is left of this process's own is the terminal. */
-static _Noreturn void become(const char *const *argv)
+[[noreturn]] static void become(const char *const *argv)
 {
     signal(SIGINT, SIG_DFL);
     signal(SIGQUIT, SIG_DFL);
@@ -170,7 +170,7 @@ static enum status enter_node(const struct follow *follow, struct error *err)
 }
 
 /* A PID namespace that was entered counts for children only: so the program is one. */
-static _Noreturn void run_in_node(const struct follow *follow, int report)
+[[noreturn]] static void run_in_node(const struct follow *follow, int report)
 {
     struct error err = {0};
     int wait_status = 0;

@@ -7,6 +7,7 @@
 #include <limits.h>
 #include <pwd.h>
 #include <sched.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -30,8 +31,8 @@
 
 enum { PROBE_MS = 10000 };
 
-#define MIB (INT64_C(1024) * 1024)
-#define DISK_MARGIN_BYTES (256 * MIB)
+static constexpr int64_t MIB = INT64_C(1024) * 1024;
+static constexpr int64_t DISK_MARGIN_BYTES = 256 * MIB;
 
 struct question {
     const struct lab_spec *spec;
@@ -45,9 +46,8 @@ static enum status refuse(struct error *err, const char *message, const char *hi
     return STATUS_REFUSED;
 }
 
-static enum status want_root(const struct question *question, struct error *err)
+static enum status want_root(const struct question *, struct error *err)
 {
-    (void) question;
     if (geteuid() == 0)
         return STATUS_OK;
     return refuse(err, "a lab needs root privileges to create namespaces, mounts and cgroups",
@@ -136,7 +136,7 @@ static enum status want_programs(const struct question *question, struct error *
                     {ETCD_PROGRAM, "etcd-server", question->spec->ha.daemon != NULL},
                     {HAPROXY_PROGRAM, "haproxy", question->spec->ha.daemon != NULL}};
 
-    for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++)
+    for (size_t i = 0; i < countof(programs); i++)
         if (programs[i].needed && find_in(arena, LAB_SEARCH_PATH, programs[i].program) == NULL) {
             error_set(err, STATUS_REFUSED, "program %s is missing", programs[i].program);
             error_hint(err,
@@ -222,7 +222,7 @@ static enum status want_postgres(const struct question *question, struct error *
         return error_set(err, STATUS_REFUSED, "slots: native needs PostgreSQL 17 or later");
     TRY(want_minor_version(question->spec->bin, err));
     TRY(want_minor_version(question->spec->upgrade_bin, err));
-    for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++) {
+    for (size_t i = 0; i < countof(needed); i++) {
         const char *path =
             arena_printf(arena, "%s/%s", lab_host_bin(arena, question->spec), needed[i]);
 
@@ -268,15 +268,14 @@ static enum status want_agent(const struct question *question, struct error *err
 
 /* ---- kernel ---- */
 
-static enum status want_kernel_files(const struct question *question, struct error *err)
+static enum status want_kernel_files(const struct question *, struct error *err)
 {
     static const char *const needed[] = {"/proc/self/ns/pid", "/proc/self/ns/net",
                                          "/proc/self/ns/mnt", "/proc/self/ns/ipc",
                                          "/proc/self/ns/uts", "/proc/sys/kernel/ns_last_pid",
                                          "/dev/loop-control"};
 
-    (void) question;
-    for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
+    for (size_t i = 0; i < countof(needed); i++)
         if (access(needed[i], F_OK) < 0) {
             error_set(err, STATUS_UNSUPPORTED, "this kernel has no %s", needed[i]);
             error_hint(err, "%s",
@@ -301,11 +300,10 @@ static bool kernel_has_xfs(void)
     return false;
 }
 
-static enum status want_xfs(const struct question *question, struct error *err)
+static enum status want_xfs(const struct question *, struct error *err)
 {
     const char *argv[] = {"modprobe", "xfs", NULL};
 
-    (void) question;
     if (kernel_has_xfs())
         return STATUS_OK;
     if (process_run(&(struct process_spec){.argv = argv, .timeout_ms = PROBE_MS}, NULL, NULL) ==
@@ -317,12 +315,11 @@ static enum status want_xfs(const struct question *question, struct error *err)
     return STATUS_UNSUPPORTED;
 }
 
-static enum status want_cgroups(const struct question *question, struct error *err)
+static enum status want_cgroups(const struct question *, struct error *err)
 {
     static const char *const needed[] = {"memory", "cpu", "freezer"};
 
-    (void) question;
-    for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
+    for (size_t i = 0; i < countof(needed); i++)
         if (!cgroup_has(needed[i])) {
             error_set(err, STATUS_UNSUPPORTED, "the cgroup controller %s is missing", needed[i]);
             error_hint(err, "Mount it under /sys/fs/cgroup, or boot with cgroup_enable=%s.",
@@ -333,21 +330,19 @@ static enum status want_cgroups(const struct question *question, struct error *e
 }
 
 /* In a network namespace that ends with this child: bridge and veth, for a try. */
-static enum status try_network(void *argument, struct error *err)
+static enum status try_network(void *, struct error *err)
 {
-    (void) argument;
     if (unshare(CLONE_NEWNET) < 0)
         return error_system(err, "could not create a network namespace");
     TRY(switch_create("10.77.0.254", err));
     return switch_connect("probe", "10.77.0.1", getpid(), err);
 }
 
-static enum status want_network(const struct question *question, struct error *err)
+static enum status want_network(const struct question *, struct error *err)
 {
     const struct task task = {"testing a network namespace with bridge and veth", try_network,
                               NULL};
 
-    (void) question;
     enum status status = tasks_run(&task, 1, NULL, deadline_in_ms(PROBE_MS), err);
     if (status == STATUS_OK)
         return STATUS_OK;
@@ -458,7 +453,7 @@ enum status lab_preflight(const struct lab_spec *spec, const struct lab_programs
 {
     struct question question = {.spec = spec, .programs = programs};
 
-    for (size_t i = 0; i < sizeof(questions) / sizeof(questions[0]); i++)
+    for (size_t i = 0; i < countof(questions); i++)
         TRY(questions[i](&question, err));
     return STATUS_OK;
 }

@@ -5,7 +5,6 @@
 #ifndef ORDEAL_TOPOLOGIES_LAB_PROBE_H
 #define ORDEAL_TOPOLOGIES_LAB_PROBE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "lib/base/error.h"
@@ -27,7 +26,7 @@ void probe_postgres(const char *lab, const char *address, int port, int64_t dead
  * Until the deadline: `standbys` standbys stream, in the quorum where they belong to it, and then a
  * commit of the workload's user has waited for it.
  */
-MUST_CHECK enum status probe_quorum(const char *lab, const char *address, int port, int standbys,
-                                    int64_t deadline_ns, struct error *err);
+enum status probe_quorum(const char *lab, const char *address, int port, int standbys,
+                         int64_t deadline_ns, struct error *err);
 
 #endif

@@ -20,7 +20,7 @@ struct task {
     void *argument;
 };
 
-MUST_CHECK enum status tasks_run(const struct task *tasks, size_t count, const sigset_t *signals,
-                                 int64_t deadline_ns, struct error *err);
+enum status tasks_run(const struct task *tasks, size_t count, const sigset_t *signals,
+                      int64_t deadline_ns, struct error *err);
 
 #endif

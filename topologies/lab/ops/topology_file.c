@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/ops/topology_file.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -160,7 +161,7 @@ static void put_power(struct buffer *text, const struct lab_spec *spec, const ch
     static const char *const words[] = {"off", "cut", "on"};
 
     buffer_puts(text, "power:\n");
-    for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+    for (size_t i = 0; i < countof(words); i++) {
         /* "off" and "on" alone are booleans to some readers of YAML. */
         buffer_printf(text, "  %s: [", words[i]);
         put_string(text, program);

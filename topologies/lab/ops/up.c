@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -213,7 +214,7 @@ static enum status build(void *argument, struct error *err)
     struct up *up = argument;
     int64_t last_ns = up->started_ns;
 
-    for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
+    for (size_t i = 0; i < countof(steps); i++) {
         if (steps[i].needs_archive && up->spec->archive.archiver == NULL)
             continue;
         TRY(steps[i].run(up, err));

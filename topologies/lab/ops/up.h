@@ -36,31 +36,31 @@ struct on_node {
 const struct lab_node *up_primary(const struct lab_spec *spec, size_t *ret_index);
 const struct lab_node *up_node(const struct on_node *at);
 /* Run a step on all nodes with one of the roles at once. */
-MUST_CHECK enum status up_on_nodes(struct up *up, unsigned roles, const char *what,
-                                   enum status (*run)(void *, struct error *), struct error *err);
+enum status up_on_nodes(struct up *up, unsigned roles, const char *what,
+                        enum status (*run)(void *, struct error *), struct error *err);
 /* A path of the node's, as the host reaches it. */
 const char *up_reach(const struct on_node *at, const char *path);
 /* The last lines of a file of the node, as the detail of an error. */
 void up_add_tail(const struct on_node *at, const char *path, struct error *err);
 /* The volume that a path lies on: what is not synced is gone when the power is cut. */
-MUST_CHECK enum status up_sync(const char *path, struct error *err);
+enum status up_sync(const char *path, struct error *err);
 
 /* On the host: up_host.c. */
-MUST_CHECK enum status up_make_certificates(struct up *up, struct error *err);
-MUST_CHECK enum status up_make_archive(struct up *up, struct error *err);
-MUST_CHECK enum status up_open_archive(struct up *up, struct error *err);
-MUST_CHECK enum status up_make_secrets(struct up *up, struct error *err);
-MUST_CHECK enum status up_make_volumes(struct up *up, struct error *err);
-MUST_CHECK enum status up_make_swap(struct up *up, struct error *err);
-MUST_CHECK enum status up_make_groups(struct up *up, struct error *err);
+enum status up_make_certificates(struct up *up, struct error *err);
+enum status up_make_archive(struct up *up, struct error *err);
+enum status up_open_archive(struct up *up, struct error *err);
+enum status up_make_secrets(struct up *up, struct error *err);
+enum status up_make_volumes(struct up *up, struct error *err);
+enum status up_make_swap(struct up *up, struct error *err);
+enum status up_make_groups(struct up *up, struct error *err);
 /* The supervisor and its nodes: up_nodes.c. */
-MUST_CHECK enum status up_start_switch(struct up *up, struct error *err);
-MUST_CHECK enum status up_boot_nodes(struct up *up, struct error *err);
-MUST_CHECK enum status up_furnish(struct up *up, struct error *err);
-MUST_CHECK enum status up_start_agents(struct up *up, struct error *err);
+enum status up_start_switch(struct up *up, struct error *err);
+enum status up_boot_nodes(struct up *up, struct error *err);
+enum status up_furnish(struct up *up, struct error *err);
+enum status up_start_agents(struct up *up, struct error *err);
 /* PostgreSQL: up_postgres.c. */
-MUST_CHECK enum status up_create_primary(struct up *up, struct error *err);
-MUST_CHECK enum status up_make_standbys(struct up *up, struct error *err);
-MUST_CHECK enum status up_start_servers(struct up *up, struct error *err);
+enum status up_create_primary(struct up *up, struct error *err);
+enum status up_make_standbys(struct up *up, struct error *err);
+enum status up_start_servers(struct up *up, struct error *err);
 
 #endif

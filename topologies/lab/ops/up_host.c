@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* What `lab up` prepares on the host: certificates, passwords, images, control groups. */
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include "lib/base/owned.h"
@@ -54,7 +55,7 @@ enum status up_make_secrets(struct up *up, struct error *err)
                  {"replication.pass", up->passwords.replication.text}};
     enum status status = files_folder(folder, 0700, FILES_ROOT, err);
 
-    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]) && status == STATUS_OK; i++)
+    for (size_t i = 0; i < countof(files) && status == STATUS_OK; i++)
         status =
             files_write(arena_printf(up->arena, "%s/%s", folder, files[i].name),
                         arena_printf(up->arena, "%s\n", files[i].password), 0600, FILES_ROOT, err);
@@ -95,12 +96,11 @@ enum status up_make_volumes(struct up *up, struct error *err)
 }
 
 /* A lab without swap is a whole lab but for the faults that need it, and those say so. */
-enum status up_make_swap(struct up *up, struct error *err)
+enum status up_make_swap(struct up *up, struct error *)
 {
     int64_t bytes = lab_swap_bytes(up->spec);
     struct error trouble = {0};
 
-    (void) err;
     if (bytes > 0 &&
         swap_start(lab_path(up->arena, up->spec->name, "swap"), bytes, &trouble) != STATUS_OK)
         fprintf(stderr, "         the nodes have no swap: %s\n", trouble.message);

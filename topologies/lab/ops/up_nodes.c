@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* The supervisor starts, nodes boot and get their files, agents start. */
+#include <stdcountof.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -112,7 +113,7 @@ static enum status place_common(const struct on_node *at, struct file_owner post
 
     for (size_t i = 0; i < 3; i++)
         TRY(files_folder(up_reach(at, folders[i]), modes[i], FILES_ROOT, err));
-    TRY(place(at, files, sizeof(files) / sizeof(files[0]), postgres, err));
+    TRY(place(at, files, countof(files), postgres, err));
     if (at->up->spec->upgrade_bin != NULL &&
         symlink(lab_host_bin(arena, at->up->spec), up_reach(at, NODE_BIN)) != 0)
         return error_system(err, "could not create symbolic link " NODE_BIN);
@@ -153,7 +154,7 @@ static enum status place_postgres(const struct on_node *at, struct file_owner po
 
     for (size_t i = 0; i < 4; i++)
         TRY(files_folder(up_reach(at, folders[i]), i == 0 ? 0700 : 0755, postgres, err));
-    TRY(place(at, files, sizeof(files) / sizeof(files[0]), postgres, err));
+    TRY(place(at, files, countof(files), postgres, err));
     return place_settings(at, postgres, err);
 }
 
@@ -184,7 +185,7 @@ static enum status place_store(const struct on_node *at, struct error *err)
 
     for (size_t i = 0; i < 3; i++)
         TRY(files_folder(up_reach(at, folders[i]), 0700, FILES_ROOT, err));
-    TRY(place(at, files, sizeof(files) / sizeof(files[0]), FILES_ROOT, err));
+    TRY(place(at, files, countof(files), FILES_ROOT, err));
     lab_store_environment(&at->up->passwords, &environment);
     return files_write(up_reach(at, STORE_ENVIRONMENT), buffer_text(&environment), 0600, FILES_ROOT,
                        err);

@@ -20,6 +20,6 @@ int lab_patroni_synchronous(const struct lab_spec *spec);
  * A node's watchdog device: a FIFO that speaks the protocol of Patroni's watchdog driver `testing`.
  * When it is armed and no keepalive comes in time, the node restarts.
  */
-MUST_CHECK enum status watchdog_start(struct arena *arena, struct loop *loop, struct error *err);
+enum status watchdog_start(struct arena *arena, struct loop *loop, struct error *err);
 
 #endif

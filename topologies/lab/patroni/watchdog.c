@@ -50,13 +50,12 @@ static void take(struct watchdog *watchdog, char byte)
     }
 }
 
-static void on_bytes(void *argument, short events)
+static void on_bytes(void *argument, short)
 {
     struct watchdog *watchdog = argument;
     char bytes[64];
     ssize_t length = read(watchdog->fd, bytes, sizeof bytes);
 
-    (void) events;
     for (ssize_t i = 0; i < length; i++)
         take(watchdog, bytes[i]);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/services/pooler.h"
 
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/resource.h>
 
@@ -71,7 +72,7 @@ const char *const *lab_pooler_argv(struct arena *arena)
     const char *argv[] = {"prlimit",
                           arena_printf(arena, "--nofile=%llu", (unsigned long long) files.rlim_max),
                           POOLER_PROGRAM, settings, NULL};
-    const char **copy = arena_array(arena, sizeof(argv) / sizeof(argv[0]), sizeof(char *));
+    const char **copy = arena_array(arena, countof(argv), sizeof(char *));
 
     memcpy(copy, argv, sizeof(argv));
     return copy;

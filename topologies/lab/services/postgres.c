@@ -2,6 +2,7 @@
 #include "topologies/lab/services/postgres.h"
 
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/random.h>
@@ -23,8 +24,8 @@ enum { PASSWORD_ITERATIONS = 1 };
 #define OS_USER "postgres"
 
 /* PostgreSQL counts members of multixacts with 32 bits; 32 pages of 1636 are a file. */
-#define MEMBER_SPACE 4294967296.0
-#define MEMBERS_A_SEGMENT (INT64_C(32) * 1636)
+static constexpr double MEMBER_SPACE = 4294967296.0;
+static constexpr int64_t MEMBERS_A_SEGMENT = INT64_C(32) * 1636;
 
 static enum status draw(struct lab_password *ret_password, struct error *err)
 {
@@ -137,9 +138,9 @@ json_t *lab_postgres_parameters(const struct lab_spec *spec)
     const struct archiver *archiver = spec->archive.archiver;
     json_t *all = json_object();
 
-    for (size_t i = 0; i < sizeof fixed_settings / sizeof fixed_settings[0]; i++)
+    for (size_t i = 0; i < countof(fixed_settings); i++)
         json_object_set_new(all, fixed_settings[i][0], json_string(fixed_settings[i][1]));
-    for (size_t i = 0; !spec->stock && i < sizeof tuned_settings / sizeof tuned_settings[0]; i++)
+    for (size_t i = 0; !spec->stock && i < countof(tuned_settings); i++)
         json_object_set_new(all, tuned_settings[i][0], json_string(tuned_settings[i][1]));
     json_object_set_new(all, "log_directory",
                         json_sprintf(NODE_DATA "/%d/log", (int) spec->version));
@@ -245,7 +246,7 @@ void lab_postgres_first_sql(const struct lab_spec *spec, const struct lab_node *
                   "CREATE ROLE " USER_REPLICATION " LOGIN REPLICATION PASSWORD '%s'\n"
                   "CREATE DATABASE " DATABASE_LOAD " OWNER " USER_LOAD "\n",
                   passwords->admin.secret, passwords->load.secret, passwords->replication.secret);
-    for (size_t i = 0; i < sizeof(rewind_functions) / sizeof(rewind_functions[0]); i++)
+    for (size_t i = 0; i < countof(rewind_functions); i++)
         buffer_printf(text, "GRANT EXECUTE ON FUNCTION pg_catalog.%s TO " USER_REPLICATION "\n",
                       rewind_functions[i]);
     for (size_t i = 0; i < spec->node_count; i++) {

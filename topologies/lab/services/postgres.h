@@ -24,7 +24,7 @@ struct lab_passwords {
     struct lab_password admin, load, replication, store;
 };
 
-MUST_CHECK enum status lab_passwords_draw(struct lab_passwords *ret_passwords, struct error *err);
+enum status lab_passwords_draw(struct lab_passwords *ret_passwords, struct error *err);
 
 /* Name to text: the settings that all nodes share, the lab file's over the lab's own. */
 json_t *lab_postgres_parameters(const struct lab_spec *spec);
@@ -40,18 +40,16 @@ void lab_postgres_first_sql(const struct lab_spec *spec, const struct lab_node *
                             const struct lab_passwords *passwords, struct buffer *text);
 
 /* On the node (its namespaces entered): make the data folder, from nothing. */
-MUST_CHECK enum status lab_postgres_create(const struct lab_spec *spec,
-                                           const struct lab_node *primary,
-                                           const struct lab_passwords *passwords,
-                                           struct error *err);
+enum status lab_postgres_create(const struct lab_spec *spec, const struct lab_node *primary,
+                                const struct lab_passwords *passwords, struct error *err);
 /* On the node, once, before the first start: the WAL moves to the volume of its own. */
-MUST_CHECK enum status lab_postgres_move_wal(const struct lab_spec *spec, struct error *err);
+enum status lab_postgres_move_wal(const struct lab_spec *spec, struct error *err);
 /* On the node: start the server, in the node's limited control group; does not wait. */
-MUST_CHECK enum status lab_postgres_start(const struct lab_spec *spec, const struct lab_node *node,
-                                          struct error *err);
+enum status lab_postgres_start(const struct lab_spec *spec, const struct lab_node *node,
+                               struct error *err);
 
 /* On the primary, when it runs: what the archiver wants once for each cluster, and a first backup.
  */
-MUST_CHECK enum status lab_postgres_open_archive(const struct lab_spec *spec, struct error *err);
+enum status lab_postgres_open_archive(const struct lab_spec *spec, struct error *err);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/services/store.h"
 
+#include <stdcountof.h>
 #include <string.h>
 
 #include "topologies/topology.h"
@@ -48,7 +49,7 @@ const char *const *lab_store_argv(struct arena *arena, const struct lab_spec *sp
                           "posix",
                           NODE_STORE "/buckets",
                           NULL};
-    const char **copy = arena_array(arena, sizeof(argv) / sizeof(argv[0]), sizeof(char *));
+    const char **copy = arena_array(arena, countof(argv), sizeof(char *));
 
     memcpy(copy, argv, sizeof(argv));
     return copy;

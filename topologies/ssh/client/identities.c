@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/ssh/client/identities.h"
 
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -170,7 +171,7 @@ struct identities identities_find(struct arena *arena, LIBSSH2_SESSION *session,
         return identities;
     }
     add_agent_keys(&identities, NULL);
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         add_file(&identities, read_file(&identities, ssh_home_file(arena, names[i])));
     return identities;
 }

@@ -6,6 +6,7 @@
 #include <libssh2.h>
 #include <openssl/evp.h>
 #include <openssl/sha.h>
+#include <stdcountof.h>
 #include <string.h>
 
 enum { RSA_SHA2_VERSION = 0x010b00 };
@@ -79,7 +80,7 @@ bool key_type_is_supported(const char *type)
     static const char *const types[] = {"ssh-ed25519", "ecdsa-sha2-nistp256", "ecdsa-sha2-nistp384",
                                         "ecdsa-sha2-nistp521"};
 
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+    for (size_t i = 0; i < countof(types); i++)
         if (strcmp(type, types[i]) == 0)
             return true;
     return strcmp(type, "ssh-rsa") == 0 && libssh2_version(RSA_SHA2_VERSION) != NULL;

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <fnmatch.h>
 #include <openssl/hmac.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -168,7 +169,7 @@ const char *known_host_algorithms(struct arena *arena, const struct known_host *
                  {"ssh-rsa", "rsa-sha2-512,rsa-sha2-256"}};
     const char *first = "", *others = "";
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         const char **list = has_type(usable_keys(known), kinds[i].type) ? &first : &others;
 
         if (key_type_is_supported(kinds[i].type))

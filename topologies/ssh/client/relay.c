@@ -5,6 +5,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -115,8 +116,7 @@ static void wait_for_work(struct relay *relay)
                            {.fd = wants_input ? STDIN_FILENO : -1, .events = POLLIN},
                            {.fd = is_empty(&relay->down) ? -1 : STDOUT_FILENO, .events = POLLOUT}};
 
-    if (poll(fds, sizeof fds / sizeof fds[0], deadline_left_ms(relay->keepalive_ns)) == 0 ||
-        fds[0].revents == 0)
+    if (poll(fds, countof(fds), deadline_left_ms(relay->keepalive_ns)) == 0 || fds[0].revents == 0)
         keep_alive(relay);
 }
 

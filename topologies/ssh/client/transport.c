@@ -6,6 +6,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -35,12 +36,10 @@ static const struct {
  * Sends all of a packet. While one is partly sent, libssh2 1.10 fails on any other, such as the
  * window adjustment of a read. sshd reads whatever its window allows, so this cannot deadlock.
  */
-static ssize_t send_whole(libssh2_socket_t fd, const void *data, size_t length, int flags,
-                          void **abstract)
+static ssize_t send_whole(libssh2_socket_t fd, const void *data, size_t length, int flags, void **)
 {
     struct pollfd writable = {.fd = fd, .events = POLLOUT};
 
-    (void) abstract;
     for (size_t done = 0; done < length;) {
         ssize_t sent = send(fd, (const char *) data + done, length - done, flags | MSG_NOSIGNAL);
 
@@ -161,7 +160,7 @@ int transport_handshake(struct transport *transport, const char *host_key_algori
     LIBSSH2_SESSION *session = transport->session;
     int result = prefer(session, LIBSSH2_METHOD_HOSTKEY, host_key_algorithms);
 
-    for (size_t i = 0; i < sizeof preferences / sizeof preferences[0] && result == 0; i++)
+    for (size_t i = 0; i < countof(preferences) && result == 0; i++)
         result = prefer(session, preferences[i].method, preferences[i].names);
     libssh2_session_set_timeout(session, SSH_CONNECT_SECONDS * 1000L);
     if (result == 0)

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
 /* archive.backup with WAL-G's own settings, on a server with an unusual socket. */
+#include <stdcountof.h>
+
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -75,7 +77,7 @@ START_TEST(a_configured_address_is_kept)
         {"{\"PGHOST\": \"a#\", \"PGPORT\": 1}", "[ $PGHOST:$PGPORT = : ]"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         must_shell("echo '%s' >" CONFIG, cases[i][0]);
         back_up((const char *const[]){"sh", "-c", cases[i][1], server.folder, NULL}, false);
     }

@@ -95,9 +95,8 @@ START_TEST(a_backup_ends_with_its_container)
 }
 END_TEST
 
-static int back_up_slowly(void *unused)
+static int back_up_slowly(void *)
 {
-    (void) unused;
     return call_with("archive.backup", archiver("cat $PGSERVICEFILE; exec 3>/volume/lock; flock 3; "
                                                 "touch /volume/begun; exec sleep 600"))[0];
 }

@@ -7,6 +7,7 @@
 #include <check.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -408,5 +409,5 @@ int main(void)
                                   a_node_without_data_gets_them_back};
 
     return run_suite_unless(throwaway_isolate(), "archive.restore", 100, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

@@ -4,6 +4,7 @@
  */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,7 +130,7 @@ START_TEST(damaged_ones_are_named)
         {"cp 000000010000000000000002 000000010000000000000003", "unexpected WAL address"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         must_shell("rm -rf /tmp/kept; cp -r " FOLDER " /tmp/kept; cd " FOLDER "; %s",
                    cases[i].damage);
         ck_assert_int_eq(scan("000000010000000000000002"), 1);
@@ -283,7 +284,7 @@ START_TEST(a_name_is_neither_a_path_nor_a_command)
     static const char *const names[] = {"../kept", "0; rm /tmp/kept", ""};
 
     must_shell("install -o postgres /dev/null /tmp/kept");
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; i < countof(names); i++) {
         struct error err = {0};
         OWNED_JSON json_t *params =
             json_pack("{s:s, s:i, s:s, s:i, s:s, s:s, s:[s]}", "run", "r", "wait_ms", 0, "folder",
@@ -360,5 +361,5 @@ int main(void)
                                   what_is_encrypted_comes_through_its_archiver};
 
     return run_suite_unless(throwaway_isolate(), "archive.scan", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

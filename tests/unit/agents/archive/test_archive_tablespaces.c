@@ -5,6 +5,7 @@
  * The server runs on the restoring host, so a restore that strays meets its files.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -247,9 +248,8 @@ START_TEST(a_member_gets_back_a_tablespace_in_its_data_directory)
 }
 END_TEST
 
-static enum status copy_nothing(void *argument, struct error *err)
+static enum status copy_nothing(void *, struct error *err)
 {
-    (void) argument;
     return error_set(err, STATUS_FAILED, "the copy was begun");
 }
 
@@ -329,7 +329,7 @@ static int run_with(const char *name, const char *path)
                                   a_backup_overrides_the_limits_of_its_role,
                                   a_service_of_its_own_is_kept_and_the_error_quoted};
 
-    return site_run(name, path, 200, tests, sizeof tests / sizeof tests[0]);
+    return site_run(name, path, 200, tests, countof(tests));
 }
 
 int main(void)

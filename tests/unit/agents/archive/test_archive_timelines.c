@@ -2,6 +2,7 @@
 /* tier: full */
 /* takes: 40 s */
 /* With real archivers, no promotion takes a timeline that an unreadable archive has. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -177,7 +178,7 @@ int main(void)
                                   an_empty_archive_replaces_a_lost_one,
                                   a_restored_server_knows_the_timelines_although_its_command_fails,
                                   the_trial_fails_where_the_restore_would};
-    enum { COUNT = sizeof tests / sizeof tests[0] };
+    enum { COUNT = countof(tests) };
 
     if (why != NULL)
         return run_suite_unless(why, "timelines", 1, NULL, NULL, NULL, 0);

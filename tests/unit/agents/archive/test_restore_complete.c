@@ -2,6 +2,7 @@
 /* tier: full */
 /* takes: 90 s */
 /* With real archivers, a backup that lacks data does not pass, and a sound one does. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -25,7 +26,7 @@ static void add_shop(void)
     static const char *const tables[] = {"idle", "changed", "orders", "late"};
 
     site_sql("CREATE DATABASE shop");
-    for (size_t i = 0; i < sizeof tables / sizeof tables[0]; i++)
+    for (size_t i = 0; i < countof(tables); i++)
         in_shop(TEXT("CREATE TABLE %s WITH (autovacuum_enabled = off) AS SELECT i, repeat('x', "
                      "900) FROM generate_series(1, 9000) AS i",
                      tables[i]));
@@ -176,7 +177,7 @@ START_TEST(other_ways_to_take_a_backup_pass)
                                        "--database-composer"};
 
     site.use.backup = "LATEST";
-    for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i++) {
+    for (size_t i = 0; i < countof(ways); i++) {
         site_shell(TEXT(WAL_G "backup-push %s %s", site.server.data, ways[i]));
         passes_with_all_checked();
     }
@@ -214,6 +215,6 @@ int main(void)
 
     if (why != NULL)
         return run_suite_unless(why, "complete", 1, NULL, NULL, NULL, 0);
-    return site_run("wal-g", "wal-g", 300, tests, sizeof tests / sizeof tests[0]) |
+    return site_run("wal-g", "wal-g", 300, tests, countof(tests)) |
            site_run("pgbackrest", "pgbackrest", 300, tests, FOR_BOTH);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* Restores through the stand-in for WAL-G, and the files of a running server's relations. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -61,7 +62,7 @@ START_TEST(a_relation_needs_each_segment)
         {"mv ${f}_init kept", TEXT("lacks file %s_init", name)},
         {"mv kept ${f}_init; rm $f.1", NO_PROBLEM}};
 
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+    for (size_t i = 0; i < countof(steps); i++) {
         site_shell(TEXT("f=%s/%s; %s", site.server.data, name, steps[i][0]));
         expect_found(steps[i][1]);
     }
@@ -103,7 +104,7 @@ START_TEST(a_database_that_cannot_be_read_is_named)
     expect_found("it allows no connections");
     site_sql("ALTER DATABASE shop ALLOW_CONNECTIONS true");
     static const char *const lost[] = {"1259", "PG_VERSION", ""};
-    for (size_t i = 0; i < sizeof lost / sizeof lost[0]; i++) {
+    for (size_t i = 0; i < countof(lost); i++) {
         site_shell(TEXT("cd %s; rm -r ./$(dirname %s)/%s", site.server.data, file, lost[i]));
         expect_found("cannot be read");
     }
@@ -121,5 +122,5 @@ int main(void)
 
     if (why != NULL)
         return run_suite_unless(why, "restore", 1, NULL, NULL, NULL, 0);
-    return site_run("stand-in", stand_in, 200, tests, sizeof tests / sizeof tests[0]);
+    return site_run("stand-in", stand_in, 200, tests, countof(tests));
 }

@@ -2,6 +2,7 @@
 /* tier: full */
 /* The consumer of a real agent, on a real server that is busy or frozen. */
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -111,5 +112,5 @@ int main(void)
                                   a_frozen_wal_sender_is_noticed_in_time};
 
     return run_suite_unless(throwaway_isolate(), "change stream", 120, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

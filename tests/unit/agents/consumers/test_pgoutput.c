@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Streams that a real server cannot be made to send. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/consumers/pgoutput.h"
@@ -77,7 +78,7 @@ START_TEST(only_exactly_the_written_rows_are_whole)
         int payload;
     } second[] = {{7, 2, 1}, {8, 2, 1}, {7, 1, 1}, {7, 2, 2}, {0, 0, 0}};
 
-    for (size_t i = 0; i < sizeof second / sizeof second[0]; i++) {
+    for (size_t i = 0; i < countof(second); i++) {
         begin();
         ck_assert_int_eq(insert(7, 1, 1), PGOUTPUT_MORE);
         if (second[i].seq != 0)

@@ -2,6 +2,7 @@
 /* tier: fast */
 /* The policy file of a node: each rule refuses what it is for, and lets its neighbour pass. */
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -82,7 +83,7 @@ START_TEST(only_a_target_is_changed)
         {HEAD "target: yes\n", NULL},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct policy policy = load(cases[i].text);
         struct error err = {0};
 
@@ -122,7 +123,7 @@ START_TEST(faults_are_allowed_by_name_and_group)
         {HEAD "faults: []\n", "process.kill", "does not allow process.kill"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct policy policy = load(cases[i].text);
         struct error err = {0};
 
@@ -216,7 +217,7 @@ START_TEST(a_slip_refuses_everything)
         {"{\"policy\": 1, \"max_hold_ms\": 999}\n", "unknown key policy"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         put(cases[i].text);
         expect_broken(cases[i].refusal);
     }
@@ -261,7 +262,7 @@ START_TEST(a_command_must_match_with_its_arguments)
     };
     struct policy policy = load(HEAD "load-commands: [[/a], [/b, --rate, '*'], [/c, run, ...]]\n");
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct error err = {0};
 
         expect(policy_allows_command(&policy, cases[i].argv, &err), &err,
@@ -289,7 +290,7 @@ START_TEST(a_malformed_command_refuses_everything)
         {"[[...]]", "not an absolute path"}, {"[[/a, ..., x]]", "must be the last"},
         {"[[/a, [x]]]", "single value"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct policy policy;
         struct error err = {0};
 

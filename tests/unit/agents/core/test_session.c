@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <pwd.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -124,7 +125,7 @@ START_TEST(every_member_is_checked)
         {"endpoint", "managed"},
     };
 
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++)
+    for (size_t i = 0; i < countof(paths); i++)
         for (int wrong_type = 0; wrong_type < 2; wrong_type++) {
             OWNED_JSON json_t *params = parse(whole);
             json_t *object = paths[i][0] == NULL ? params : json_object_get(params, paths[i][0]);
@@ -172,7 +173,7 @@ START_TEST(bad_values_are_refused)
         {NULL, "logs", "{'surprise':'/log'}", "surprise"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         OWNED_JSON json_t *params = parse(whole);
         OWNED_JSON json_t *wrapper = NULL;
         char text[128];
@@ -261,7 +262,7 @@ START_TEST(a_real_agent_accepts_what_a_topology_sends)
 
     agent_fixture_start();
     struct agent_peer *peer = agent_peer_new("control");
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
+    for (size_t i = 0; i < countof(sections); i++) {
         json_decref(agent_call(peer, "session.open", params_of(sections[i])));
         json_decref(agent_call(peer, "session.close", json_pack("{s:s}", "run", "20261130-demo")));
     }

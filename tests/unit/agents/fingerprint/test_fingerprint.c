@@ -7,6 +7,7 @@
  */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -31,7 +32,7 @@ static struct topology topology;
 extern const struct ha_driver ha_manual;
 static const struct residue_question question = {.topology = &topology, .manager = &ha_manual};
 
-static json_t *take(void *argument)
+static json_t *take(void *)
 {
     static fingerprint_section *const sections[] = {
         fingerprint_processes, fingerprint_mounts, fingerprint_swaps,   fingerprint_nft,
@@ -41,8 +42,7 @@ static json_t *take(void *argument)
     json_t *fingerprint = json_object();
     struct error err = {0};
 
-    (void) argument;
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++)
+    for (size_t i = 0; i < countof(sections); i++)
         if (sections[i](&call, fingerprint, &err) != STATUS_OK)
             ck_abort_msg("section %zu: %s", i, err.message);
     return fingerprint;
@@ -408,8 +408,8 @@ static Suite *suite(const char *why)
         return all;
     }
     tcase_set_timeout(planted, 60);
-    tcase_add_loop_test(planted, planted_named_removed, 0, sizeof cases / sizeof cases[0]);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+    tcase_add_loop_test(planted, planted_named_removed, 0, countof(cases));
+    for (size_t i = 0; i < countof(others); i++)
         tcase_add_test(planted, others[i]);
     suite_add_tcase(all, planted);
     return all;

@@ -7,6 +7,7 @@
 #include <check.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mount.h>
 
@@ -26,12 +27,11 @@ extern const struct ha_driver ha_manual;
 static const struct residue_question question = {.topology = &topology, .manager = &ha_manual};
 static const char *boot_id = "first";
 
-static json_t *take(void *argument)
+static json_t *take(void *)
 {
     const struct method_call call = {.state_folder = "/nowhere"};
     json_t *fingerprint = json_pack("{s:s}", "boot_id", boot_id);
 
-    (void) argument;
     ck_assert_int_eq(fingerprint_mounts(&call, fingerprint, NULL), STATUS_OK);
     return fingerprint;
 }
@@ -196,5 +196,5 @@ int main(void)
         disk_volume_make("ext4", &disks[1]);
     }
     return run_suite_unless(why, "fingerprint of disks", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

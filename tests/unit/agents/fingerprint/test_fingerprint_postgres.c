@@ -7,6 +7,7 @@
  * failover changes by nature is none.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -151,7 +152,7 @@ START_TEST(planted_named_removed)
 {
     size_t primary = 0;
 
-    residue_cases_run(cases, sizeof cases / sizeof cases[0], take, &primary, question);
+    residue_cases_run(cases, countof(cases), take, &primary, question);
 }
 END_TEST
 

@@ -8,6 +8,7 @@
 #include <linux/seccomp.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -99,7 +100,7 @@ START_TEST(bad_requests_are_refused)
         {"dance", NULL, "guardian: unknown request"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         OWNED_GUARDIAN struct guardian_connection connection = rig_dial();
         ck_assert_str_eq(rig_ask(&connection, cases[i].request, cases[i].body), cases[i].said);
     }

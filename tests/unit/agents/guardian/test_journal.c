@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -24,9 +25,8 @@ static void setup(void)
     count = 0;
 }
 
-static void take(void *argument, const struct journal_line *line)
+static void take(void *, const struct journal_line *line)
 {
-    (void) argument;
     ck_assert_uint_lt(count, 16);
     lines[count] = *line;
     snprintf(texts[count], sizeof texts[count], "%.*s", (int) line->record_length,
@@ -172,7 +172,7 @@ START_TEST(uids_are_checked)
 
     ck_assert(journal_uid_valid("r1-kill-0"));
     ck_assert(journal_uid_valid("1234567890123456789012345678901234567890"));
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
+    for (size_t i = 0; i < countof(bad); i++)
         ck_assert_msg(!journal_uid_valid(bad[i]), "'%s'", bad[i]);
 }
 END_TEST
@@ -206,7 +206,7 @@ START_TEST(what_is_no_object_is_refused)
 
     ck_assert(member_is_object("{}"));
     ck_assert(member_is_object(" {\"a\": {\"b\": [1, \"}\"]}} "));
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+    for (size_t i = 0; i < countof(bad); i++) {
         ck_assert_msg(!member_is_object(bad[i]), "'%s'", bad[i]);
         ck_assert(!member_text(bad[i], "uid", text, sizeof text));
     }

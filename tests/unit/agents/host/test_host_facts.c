@@ -3,6 +3,7 @@
 /* The facts of a host, from a directory that stands for its root. */
 #include <errno.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -238,9 +239,9 @@ START_TEST(errors_and_resets_in_the_kernels_log)
 
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, ends), 0);
     struct nvme_messages messages = {.fd = ends[0]};
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+    for (size_t i = 0; i < countof(texts); i++) {
         dprintf(ends[1], "4,1,%zu,-;%s\n SUBSYSTEM=nvme\n", i, texts[i]);
-        for (size_t k = 0; k < sizeof harmless / sizeof harmless[0]; k++)
+        for (size_t k = 0; k < countof(harmless); k++)
             dprintf(ends[1], "6,2,99,-;%s\n", harmless[k]);
         const struct nvme_message *last =
             host_health(arena, root, &(struct session){0}, &messages).kernel;

@@ -142,12 +142,11 @@ END_TEST
 static _Atomic uint64_t *appended;
 
 /* No assertions in here: two processes must not report through one pipe. */
-static int endless_writer(void *argument)
+static int endless_writer(void *)
 {
     struct ledger_header made = made_header();
     struct ledger_writer *writer = NULL;
 
-    (void) argument;
     if (ledger_writer_open(path, &made, &writer, NULL) != STATUS_OK)
         return 1;
     for (uint64_t seq = 1; append_at_ease(writer, seq); seq++)

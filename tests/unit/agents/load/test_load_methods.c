@@ -3,6 +3,7 @@
 /* Methods load.* of an agent, against a real primary and standby with TLS and SCRAM. */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -287,7 +288,7 @@ START_TEST(refuses_wrong_parameters)
          "n9"},
     };
 
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct error err = {0};
         json_t *result = NULL;
         ck_assert_int_eq(try_call("load.start", cases[i].params, &result, &err), STATUS_INVALID);

@@ -5,6 +5,7 @@
  * of them are free, and what they were told.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/load/client.h"
@@ -302,7 +303,7 @@ START_TEST(a_refusal_sends_the_ticks_to_the_others)
 {
     static const enum ledger_class refusals[] = {LEDGER_ABORTED, LEDGER_UNSENT, LEDGER_IN_DOUBT};
 
-    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
+    for (size_t i = 0; i < countof(refusals); i++) {
         warm_outcome(worker.warm, &clients[1], LEDGER_ACKED);
         tick();
         assert_begun(1, 0, 0);
@@ -366,9 +367,9 @@ int main(void)
         every_host_is_asked_until_one_takes_a_write, a_refusal_sends_the_ticks_to_the_others,
         a_silent_writer_does_not_hide_the_next, a_host_without_connections_is_passed_over};
     int failed = run_suite("warm connections, managed endpoint", 20, setup, teardown, managed,
-                           sizeof managed / sizeof managed[0]);
+                           countof(managed));
 
     return run_suite("warm connections, endpoint by hosts", 20, setup_hosts, teardown, hosts,
-                     sizeof hosts / sizeof hosts[0]) |
+                     countof(hosts)) |
            failed;
 }

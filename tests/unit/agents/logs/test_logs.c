@@ -2,6 +2,7 @@
 /* tier: full */
 /* Logs of a run, from a real agent beside a real PostgreSQL and journald. */
 #include <poll.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -142,7 +143,7 @@ START_TEST(secrets_are_removed)
         {"http://10.0.0.1:8008/patroni SET SESSION AUTHORIZATION a Asia/Tokyo", NULL},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         OWNED_MEMORY char *text = NULL;
         size_t length = 0;
         FILE *output = open_memstream(&text, &length);
@@ -415,7 +416,7 @@ START_TEST(an_error_quotes_what_the_policy_allows)
                                            {"everything", "alice", "omitted"},
                                            {"nothing", "withholds", "no room"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct error err = {.code = STATUS_FAILED};
 
         agent_fixture_put("policy.yaml",
@@ -449,7 +450,7 @@ START_TEST(only_logs_can_be_read)
           "postgresql-fifo.log");
     agent_fixture_put("postgresql.log", "x\n");
     agent_fixture_put("policy.yaml", "schema: ordeal/policy-1\nprotected: [/tmp/node/kept]\n");
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         begin("postgresql", cases[i][0]);
         const char *refusal = agent_refusal(peer, "logs.collect", params("postgresql"));
         ck_assert_msg(strstr(refusal, cases[i][1]) != NULL, "%s: %s", cases[i][0], refusal);
@@ -562,7 +563,7 @@ int main(void)
                                   kernel_messages_of_the_run,
                                   a_unit_is_read_from_journald};
     const char *why = throwaway_isolate();
-    size_t count = sizeof tests / sizeof tests[0];
+    size_t count = countof(tests);
 
     /* the sanitizer's strstr() measures the whole log at each of the agent's calls */
     setenv("ASAN_OPTIONS", "intercept_strstr=0", 0);

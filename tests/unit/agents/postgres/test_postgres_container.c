@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* The agent and its faults on a real server in a container, whose links mean nothing outside. */
+#include <stdcountof.h>
+
 #include "agents/fault/fault_record.h"
 #include "agents/logs/access.h"
 #include "agents/logs/sources.h"
@@ -171,7 +173,7 @@ static void expect_no_service_control(void)
         {"postgres.rebuild", "{\"source\": \"n2\"}"},
         {"postgres.restore", "{\"argv\": [\"true\"], \"restore_command\": \"true\"}"}};
 
-    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++)
+    for (size_t i = 0; i < countof(calls); i++)
         ck_assert_msg(call(calls[i][0], calls[i][1]) == NULL && err.code == STATUS_REFUSED &&
                           strstr(err.hint, "container") != NULL,
                       "%s: %s", calls[i][0], err.message);
@@ -299,5 +301,5 @@ int main(void)
                                   daemons_are_found_in_their_container};
 
     return run_suite_unless(throwaway_isolate(), "postgres container", 120, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

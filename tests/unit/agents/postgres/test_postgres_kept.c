@@ -2,6 +2,7 @@
 /* tier: fast */
 /* The mark on a kept member, and the copy that it sets aside. */
 #include <sched.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mount.h>
 
@@ -109,7 +110,7 @@ START_TEST(the_copy_outlasts_each_start_from_it)
     shell("install -d -o postgres -m 700 extra");
     QUERY(TEXT("CREATE TABLESPACE extra LOCATION '%s/extra'", fixture->servers[0].home));
     QUERY("ALTER TABLE public.rows SET TABLESPACE extra");
-    for (size_t i = 0; i < sizeof volumes / sizeof volumes[0]; i++) {
+    for (size_t i = 0; i < countof(volumes); i++) {
         call("postgres.fence", NULL);
         if (volumes[i] != NULL && strcmp(volumes[i], "data") == 0)
             shell("cp -a data/pg_wal wal; umount data/pg_wal; cp -a wal/. data/pg_wal; rm -r wal");
@@ -159,5 +160,5 @@ int main(void)
                                   after_a_refusal_the_data_is_where_it_was};
 
     postgres_fixture_reap();
-    return run_suite("postgres kept", 120, setup, teardown, tests, sizeof tests / sizeof tests[0]);
+    return run_suite("postgres kept", 120, setup, teardown, tests, countof(tests));
 }

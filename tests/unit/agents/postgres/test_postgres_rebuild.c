@@ -2,6 +2,7 @@
 /* tier: full */
 /* Rewinds, rebuilds and restores of members whose data are not simply one directory. */
 #include <sched.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <unistd.h>
@@ -244,7 +245,7 @@ START_TEST(no_copy_deletes_a_file_that_is_not_the_servers)
 
     as_owner(N2, "mkdir data/scripts; echo theirs >data/scripts/run");
     fail_over();
-    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+    for (size_t i = 0; i < countof(methods); i++) {
         as_owner(N1, "cd data; rm -rf scripts; mkdir scripts; echo own >scripts/run;"
                      "echo only >scripts/other; echo only >notes");
         call(N1, methods[i], from(N2));
@@ -459,6 +460,5 @@ int main(void)
                                   a_restore_keeps_alter_system_and_the_wal_volume};
 
     postgres_fixture_reap();
-    return run_suite("postgres rebuild", 120, setup, teardown, tests,
-                     sizeof tests / sizeof tests[0]);
+    return run_suite("postgres rebuild", 120, setup, teardown, tests, countof(tests));
 }

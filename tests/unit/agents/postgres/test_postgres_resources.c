@@ -2,6 +2,7 @@
 /* tier: fast */
 /* What postgres.preflight reads of a real server's memory and MultiXact member space. */
 #include <inttypes.h>
+#include <stdcountof.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
@@ -128,5 +129,5 @@ int main(void)
 
     postgres_fixture_reap();
     return run_suite_unless(postgres_fixture_possible(&why) ? NULL : why, "postgres resources", 120,
-                            up, down, tests, sizeof tests / sizeof tests[0]);
+                            up, down, tests, countof(tests));
 }

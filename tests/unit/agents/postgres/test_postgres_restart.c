@@ -107,11 +107,10 @@ START_TEST(a_fence_forgives_the_start)
 }
 END_TEST
 
-static int restart_again_and_again(void *unused)
+static int restart_again_and_again(void *)
 {
     int64_t deadline_ns = deadline_in_ms(PATIENCE_MS);
 
-    (void) unused;
     while (postmaster() != 0 && !deadline_passed(deadline_ns))
         if (postgres_restart(session, deadline_ns, NULL) != STATUS_OK)
             continue; /* the fence was there */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -400,8 +401,7 @@ int main(void)
     tcase_add_test(servers, test_fence_of_a_frozen_group);
     tcase_add_test(servers, test_fence_of_orphans);
     tcase_add_test(servers, test_fence_tells_the_service);
-    tcase_add_loop_test(servers, test_start_after_a_start_that_was_killed, 0,
-                        sizeof unwritten / sizeof unwritten[0]);
+    tcase_add_loop_test(servers, test_start_after_a_start_that_was_killed, 0, countof(unwritten));
     tcase_add_test(servers, test_start_looks_into_every_socket_directory);
     tcase_add_test(servers, test_empty_lock_file_of_a_live_server_stays);
     tcase_add_test(servers, test_start_that_fails_says_why);

@@ -3,6 +3,7 @@
 /* A file that cannot be examined is not taken for an absent one. */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/stat.h>
@@ -89,5 +90,5 @@ int main(void)
                                   the_settings_of_a_standby_are_not_replaced};
 
     return run_suite_unless(throwaway_isolate(), "unreadable", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
 /* What PostgreSQL 17 and later spell or forbid differently, on a server of version 18. */
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -79,5 +80,5 @@ int main(void)
 
     postgres_fixture_reap();
     return run_suite_unless(test_postgres_use(18), "postgres versions", 120, up, down, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

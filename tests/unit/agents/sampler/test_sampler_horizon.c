@@ -2,6 +2,7 @@
 /* tier: full */
 /* Who holds vacuum back, as the sampler asks a real server. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/sampler/views.h"
@@ -114,5 +115,5 @@ int main(void)
 
     postgres_fixture_reap();
     return run_suite_unless(postgres_fixture_possible(&why) ? NULL : why, "sampler, horizon", 60,
-                            setup, teardown, tests, sizeof tests / sizeof tests[0]);
+                            setup, teardown, tests, countof(tests));
 }

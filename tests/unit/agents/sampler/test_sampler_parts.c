@@ -4,6 +4,7 @@
 #include <check.h>
 #include <fcntl.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -112,7 +113,7 @@ START_TEST(numbers)
         {"", -1, '\0'},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         const char *at = cases[i].text;
         ck_assert_int_eq(parse_number(&at), cases[i].value);
         ck_assert_int_eq(*at, cases[i].next);
@@ -244,7 +245,7 @@ START_TEST(only_changed_disks_are_parsed)
     struct device_line kept[2] = {0};
     struct kernel_devices devices = {.room = 2, .last = kept};
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         kept[0].values[0] = kept[1].values[0] = -1; /* so that each parsed line is put */
         begin();
         kernel_put_disks(&line, &devices, rows[i][0]);
@@ -360,7 +361,7 @@ START_TEST(groups_of_processes)
     };
     char group[64];
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         bool found = parse_cgroup(cases[i].text, cases[i].version_1, group, sizeof group);
         ck_assert_msg(found == (cases[i].group != NULL), "case %zu", i);
         if (found)
@@ -426,7 +427,7 @@ START_TEST(queries)
         OWNED_BUFFER struct buffer query = BUFFER(16 * 1024);
         views_query(version, &query);
         ck_assert(!query.overflow);
-        for (size_t i = 0; i < sizeof views / sizeof views[0]; i++)
+        for (size_t i = 0; i < countof(views); i++)
             ck_assert_msg((strstr(buffer_text(&query), views[i].view) != NULL) ==
                               (version >= views[i].from),
                           "%s and version %d", views[i].view, version);

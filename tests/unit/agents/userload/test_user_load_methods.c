@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/mount.h>
@@ -164,7 +165,7 @@ START_TEST(a_command_gets_the_endpoint_and_no_privileges)
                                         "NoNewPrivs:\t1",
                                         "mode-600",
                                         "lines-1"};
-    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+    for (size_t i = 0; i < countof(parts); i++)
         expect_part(log, parts[i]);
     ck_assert_msg(strstr(log, "s3:cr") == NULL && strstr(log, "s3\\:cr") == NULL, "%s", log);
     ck_assert_ptr_null(strstr(log, "inherited"));
@@ -348,5 +349,5 @@ int main(void)
                                   nothing_outlives_an_emergency_stop};
 
     return run_suite_unless(geteuid() == 0 ? NULL : "an agent needs root", "user load methods", 60,
-                            setup, teardown, tests, sizeof tests / sizeof tests[0]);
+                            setup, teardown, tests, countof(tests));
 }

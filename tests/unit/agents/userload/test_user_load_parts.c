@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What is counted in a load's output, which scripts run a shell, and pgbench's command line. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/userload/pgbench.h"
@@ -124,7 +125,7 @@ START_TEST(malformed_reports_count_nothing)
                                         "progress: 50 %",
                                         "progress: "};
 
-    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++)
+    for (size_t i = 0; i < countof(lines); i++)
         ck_assert_msg(say(lines[i]) == TALLY_NOTHING, "%s", lines[i]);
     ck_assert_int_eq(count("transactions"), -1);
 }
@@ -157,7 +158,7 @@ START_TEST(bad_requests_are_refused)
         "{\"name\": \"x\", \"pgbench\": {}}"};
     struct user_load_spec spec;
 
-    for (size_t i = 0; i < sizeof requests / sizeof requests[0]; i++)
+    for (size_t i = 0; i < countof(requests); i++)
         ck_assert_msg(read_spec(requests[i], &spec, NULL) == STATUS_INVALID, "%s", requests[i]);
 }
 END_TEST

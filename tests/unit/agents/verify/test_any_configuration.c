@@ -4,6 +4,7 @@
  */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -97,7 +98,7 @@ static void set_everything(void)
                       "CREATE EVENT TRIGGER forbid ON ddl_command_start"
                       " EXECUTE FUNCTION public.forbid();";
 
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+    for (size_t i = 0; i < countof(settings); i++)
         sql = arena_printf(fixture->arena, "%sALTER ROLE ALL SET %s;", sql, settings[i]);
     query(sql);
     wait_replayed();
@@ -303,5 +304,5 @@ int main(void)
                                   the_pages_of_a_tablespace_are_verified};
 
     postgres_fixture_reap();
-    return run_suite("any configuration", 120, up, down, tests, sizeof tests / sizeof tests[0]);
+    return run_suite("any configuration", 120, up, down, tests, countof(tests));
 }

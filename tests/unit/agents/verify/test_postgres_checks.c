@@ -3,6 +3,7 @@
 /* takes: 20 s */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -134,12 +135,12 @@ START_TEST(test_preflight_finds_what_was_planted)
     };
     OWNED_PG PGconn *connection = postgres_fixture_connect(fixture, 0);
 
-    for (size_t i = 0; i < sizeof plants / sizeof plants[0]; i++)
+    for (size_t i = 0; i < countof(plants); i++)
         query(0, plants[i]);
     PQclear(PQexec(connection, "BEGIN; SELECT txid_current()"));
     PQclear(PQexec(connection, "PREPARE TRANSACTION 'forgotten'"));
     OWNED_JSON json_t *facts = call(0, "postgres.preflight", NULL);
-    for (size_t i = 0; i < sizeof removals / sizeof removals[0]; i++)
+    for (size_t i = 0; i < countof(removals); i++)
         query(0, removals[i]);
 
     const json_t *own = json_object_get(facts, "own_settings");

@@ -4,6 +4,7 @@
 /* postgres.pages on a running primary and its standby. */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <sys/random.h>
 
 #include "agents/verify/page_scan.h"
@@ -146,7 +147,7 @@ static void expect_damage_found(size_t server, bool checksums)
     const char *path = file_of(server, "public.things");
 
     must_shell("cp %s %s.sound", path, path);
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         bool found = checksums || !kinds[i].needs_checksums;
 
         change_pages(path, kinds[i].pages, kinds[i].change);
@@ -259,7 +260,7 @@ START_TEST(what_pg_checksums_finds_is_found)
     const char *data = fixture->servers[0].data;
 
     prepare_comparison();
-    for (size_t i = 0; i < sizeof damages / sizeof damages[0]; i++) {
+    for (size_t i = 0; i < countof(damages); i++) {
         const char *file = file_of(0, damages[i].relation);
 
         expect(0, 0, "");
@@ -501,5 +502,5 @@ int main(void)
                                   damage_in_an_uncommitted_table_counts};
 
     postgres_fixture_reap();
-    return run_suite("pages", 180, up, down, tests, sizeof tests / sizeof tests[0]);
+    return run_suite("pages", 180, up, down, tests, countof(tests));
 }

@@ -2,6 +2,7 @@
 /* tier: fast */
 #include <check.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -397,7 +398,7 @@ START_TEST(test_index_that_disagrees)
         "'ordeal.journal_client_seq'::regclass",
     };
 
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+    for (size_t i = 0; i < countof(steps); i++) {
         enum status status = pg_query(connection, steps[i], deadline_in_ms(5000), NULL, &err);
         ck_assert_msg(status == STATUS_OK, "%s: %s", steps[i], err.message);
     }

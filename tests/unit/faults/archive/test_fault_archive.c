@@ -10,6 +10,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -199,7 +200,7 @@ START_TEST(the_servers_command_stays_on_its_node)
     static const char *const cases[][2] = {{"archive.command", "{'kind': 'cut'}"},
                                            {"archive.store", "{'kind': 'error'}"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         const struct fault *fault = fault_find(cases[i][0]);
         prepare(fault, cases[i][1]);
         OWNED_JSON json_t *told = fault_public_record(fault, record);
@@ -379,7 +380,7 @@ static void die_everywhere(const char *name)
         "mv $0 $0.ordeal-test-archive; : > $0",
     };
 
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
+    for (size_t i = 0; i < countof(states); i++) {
         prepare(&fault_archive_object, "{'object': 'segment', 'kind': 'cut'}");
         must_shell("cd " WAL "; sh -c '%s' %s", states[i], name);
         undo(&fault_archive_object);
@@ -551,5 +552,5 @@ int main(void)
                                   an_object_in_a_folder};
 
     return run_suite_unless(throwaway_isolate(), "archive faults", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

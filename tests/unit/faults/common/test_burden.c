@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,7 +56,7 @@ static void teardown(void)
     static const char *const controllers[] = {"freezer", "memory", "cpu", "blkio", "unified"};
 
     arena_free(context.arena);
-    for (size_t i = 0; i < sizeof controllers / sizeof controllers[0]; i++)
+    for (size_t i = 0; i < countof(controllers); i++)
         if (cgroup_has(controllers[i]))
             ck_assert_int_eq(cgroup_join_in(controllers[i], "", getpid(), NULL), STATUS_OK);
     ck_assert_int_eq(cgroup_remove(home, deadline_in_ms(LIMIT_MS), NULL), STATUS_OK);

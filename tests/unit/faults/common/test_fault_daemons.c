@@ -3,6 +3,7 @@
 /* Process faults on daemons and the cut of a DCS link, in namespaces of the test's own. */
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -107,9 +108,8 @@ static void teardown(void)
 
 /* --- processes ------------------------------------------------------------------------------- */
 
-static int be_container(void *argument)
+static int be_container(void *)
 {
-    (void) argument;
     if (fork() == 0)
         execl(PYTHON, PYTHON, "/tmp/patroni", NULL);
     return pause();
@@ -393,7 +393,7 @@ START_TEST(faults_name_their_kind_of_failure)
         {"network.partition", "{'peers': ['n2']}", FAILURE_OTHER},
     };
 
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         const struct fault *fault = fault_find(kinds[i].fault);
         OWNED_JSON json_t *params = drive_params(fault, kinds[i].params);
         ck_assert_msg(fault_failure_kind(fault, params) == kinds[i].failure, "%s %s",
@@ -420,6 +420,5 @@ int main(void)
 
     if (why == NULL)
         net_hub_up();
-    return run_suite_unless(why, "faults on daemons", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "faults on daemons", 60, setup, teardown, tests, countof(tests));
 }

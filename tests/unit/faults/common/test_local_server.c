@@ -2,6 +2,7 @@
 /* tier: fast */
 /* The faults that can be undone on disk, under a server that has a PID namespace of its own. */
 #include <check.h>
+#include <stdcountof.h>
 
 #include "faults/database.h"
 #include "lib/base/clock.h"
@@ -116,5 +117,5 @@ int main(void)
                                   a_setting_is_restored_only_by_the_server};
 
     return run_suite_unless(throwaway_isolate(), "local server", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

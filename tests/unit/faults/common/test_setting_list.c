@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/common/setting_list.h"
@@ -37,7 +38,7 @@ START_TEST(accepted)
     };
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+    for (size_t i = 0; i < countof(rows); i++)
         ck_assert_str_eq(parsed(arena, rows[i][0]), rows[i][1]);
 }
 END_TEST
@@ -63,7 +64,7 @@ START_TEST(refused)
     };
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         const char *answer = parsed(arena, rows[i][0]);
 
         ck_assert_msg(strstr(answer, rows[i][1]) != NULL, "%s: %s", rows[i][0], answer);

@@ -45,12 +45,12 @@ static inline void end_last_storm(void)
 static inline void storm_server_start(const char *name)
 {
     fault = fault_find(name);
-    context = (struct fault_context){.node = "c1",
-                                     .uid = uid,
-                                     .deadline_ns = deadline_in_ms(60000),
-                                     .database = &database,
-                                     .peer_count = 1,
-                                     .peers = peers};
+    context = (struct fault_context) {.node = "c1",
+                                      .uid = uid,
+                                      .deadline_ns = deadline_in_ms(60000),
+                                      .database = &database,
+                                      .peer_count = 1,
+                                      .peers = peers};
     throwaway_start(&server);
     database.version = test_postgres_version();
     end_last_storm();

@@ -4,6 +4,7 @@
 #include <check.h>
 #include <netinet/in.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/connections/server_watch.h"
@@ -175,5 +176,5 @@ int main(void)
         the_memory_of_inflated_sessions_is_not_their_cost};
 
     return run_suite_unless(throwaway_isolate(), "exhaustion", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

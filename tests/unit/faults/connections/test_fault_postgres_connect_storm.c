@@ -2,6 +2,7 @@
 /* tier: full */
 /* postgres.connect-storm as an agent drives it: what it measures, and what it leaves behind. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/connections/server_watch.h"
@@ -89,11 +90,10 @@ END_TEST
  */
 
 /* Somebody else who comes and goes, more often than the storm. */
-static int come_and_go(void *argument)
+static int come_and_go(void *)
 {
     bool in = true;
 
-    (void) argument;
     while (in) {
         PGconn *connection = PQconnectdb("host=127.0.0.1 user=postgres dbname=postgres");
         in = PQstatus(connection) == CONNECTION_OK;
@@ -428,5 +428,5 @@ int main(void)
                                   what_cannot_begin_says_why};
 
     return run_suite_unless(throwaway_isolate(), "postgres.connect-storm", 120, setup, teardown,
-                            tests, sizeof tests / sizeof tests[0]);
+                            tests, countof(tests));
 }

@@ -7,6 +7,7 @@
 #include <check.h>
 #include <netinet/in.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -407,5 +408,5 @@ int main(void)
                                   ports_of_other_addresses_are_used};
 
     return run_suite_unless(throwaway_isolate(), "storm", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

@@ -2,6 +2,7 @@
 /* tier: full */
 /* Storms go through the endpoint's address, and stresses past it. */
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <stdio.h>
 
 #include "agents/core/fault_database.h"
@@ -85,7 +86,7 @@ static const struct {
 
 START_TEST(the_target_follows_from_endpoint_and_port)
 {
-    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
+    for (size_t i = 0; i < countof(targets); i++) {
         const struct storm_route route = {.tls = "off",
                                           .port = {targets[i].asked, targets[i].asked != 0}};
         use_endpoint(targets[i].endpoint);

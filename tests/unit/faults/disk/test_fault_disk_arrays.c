@@ -4,6 +4,7 @@
  */
 #include <check.h>
 #include <glob.h>
+#include <stdcountof.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/file.h"
@@ -158,7 +159,7 @@ int main(void)
 {
     const TTest *const tests[] = {md_raid0, striped_lvm};
 
-    return run_suite_unless(
-        find_drives() ? throwaway_isolate() : "this host has no drives for an array",
-        "disk faults on arrays", 60, setup, teardown, tests, sizeof tests / sizeof tests[0]);
+    return run_suite_unless(find_drives() ? throwaway_isolate()
+                                          : "this host has no drives for an array",
+                            "disk faults on arrays", 60, setup, teardown, tests, countof(tests));
 }

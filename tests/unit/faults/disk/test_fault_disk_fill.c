@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pwd.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -276,7 +277,7 @@ START_TEST(undo_touches_no_other_folder)
                                           "/tmp/pgsql_tmp.ordeal-x/y"};
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof folders / sizeof folders[0]; i++) {
+    for (size_t i = 0; i < countof(folders); i++) {
         OWNED_JSON json_t *record = json_pack("{s:s, s:s}", "path", "/tmp", "folder", folders[i]);
         ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_INVALID);
     }
@@ -316,6 +317,5 @@ int main(void)
         disk_volume_make("xfs", &xfs);
         disk_volume_make("ext4", &ext4);
     }
-    return run_suite_unless(why, "disk.fill", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "disk.fill", 60, setup, teardown, tests, countof(tests));
 }

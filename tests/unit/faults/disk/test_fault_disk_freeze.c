@@ -7,6 +7,7 @@
 #include <linux/fs.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -193,6 +194,5 @@ int main(void)
         disk_volume_make("xfs", &xfs);
         disk_volume_make("ext4", &ext4);
     }
-    return run_suite_unless(why, "disk.freeze", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "disk.freeze", 60, setup, teardown, tests, countof(tests));
 }

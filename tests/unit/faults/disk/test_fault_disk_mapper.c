@@ -7,6 +7,7 @@
 #include <check.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -211,7 +212,7 @@ START_TEST(short_and_long_delays_are_measured)
 {
     static const int delays_ms[] = {1, 5, 20, 200, 2000};
 
-    for (size_t i = 0; i < sizeof delays_ms / sizeof delays_ms[0]; i++) {
+    for (size_t i = 0; i < countof(delays_ms); i++) {
         json_t *record =
             injected(delay, arena_printf(arena, "{'volume': 'wal', 'delay': %d}", delays_ms[i]));
         drive_expect(delay, &context, record, EFFECT_ACTIVE);
@@ -244,7 +245,7 @@ START_TEST(every_unfinished_state_is_undone)
                                          LOAD(DELAYED) RESUME " && dmsetup suspend $NAME"};
     json_t *record = prepared(delay, "{'delay': 9}");
 
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
+    for (size_t i = 0; i < countof(states); i++) {
         must_shell("%s", states[i]);
         drive_expect(delay, &context, record, i == 1 ? EFFECT_ACTIVE : EFFECT_PARTIAL);
         undo(delay, record);
@@ -289,7 +290,7 @@ START_TEST(a_record_of_another_boot_or_device_changes_nothing)
     json_t *record = prepared(delay, "{'delay': 9}");
 
     must_shell(LOAD(DELAYED) RESUME);
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
+    for (size_t i = 0; i < countof(members); i++) {
         json_t *other = json_own(arena, json_deep_copy(record));
         json_object_set_new(other, members[i], json_string("another"));
         undo(delay, other);
@@ -407,7 +408,7 @@ START_TEST(leftovers_are_found_and_their_remedies_work)
     };
     const json_t *before = fingerprint();
 
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
+    for (size_t i = 0; i < countof(states); i++) {
         must_shell("%s", states[i][0]);
         const json_t *found = json_array_get(differences(before), 0);
         ck_assert_str_eq(json_text(found, "after", ""), states[i][1]);
@@ -446,5 +447,5 @@ int main(void)
     if (why == NULL && !mapper_available())
         printf("not run: this kernel has no device-mapper\n");
     return run_suite_unless(why, "disk.delay and disk.error", 120, setup, teardown, tests,
-                            mapper_available() ? sizeof tests / sizeof tests[0] : 2);
+                            mapper_available() ? countof(tests) : 2);
 }

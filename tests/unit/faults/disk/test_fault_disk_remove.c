@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -372,7 +373,7 @@ int main(void)
                                   a_real_one_is_pulled_and_found};
 
     OWNED_ARENA struct arena *arena = arena_new();
-    size_t count = sizeof tests / sizeof tests[0];
+    size_t count = countof(tests);
 
     if (why == NULL)
         disk_volume_make("xfs", &xfs);

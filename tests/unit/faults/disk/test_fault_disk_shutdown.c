@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -285,7 +286,7 @@ START_TEST(any_lasting_holder_is_refused)
         {"exec unshare --mount sh -c '" STAY "'", "it in another mount namespace"}};
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct process holder = start_holder(cases[i][0]);
 
         expect_refused(arena_printf(arena, "(pid %d) holds %s", (int) holder.pid, cases[i][1]));
@@ -311,7 +312,7 @@ START_TEST(harmless_holders_are_accepted)
     struct fault_context managed = context;
 
     managed.ha.process = "manager";
-    for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
+    for (size_t i = 0; i < countof(scripts); i++) {
         struct process holder = start_holder(scripts[i]);
 
         json_decref(drive_prepare(fault, &managed, "{}"));
@@ -340,6 +341,5 @@ int main(void)
         disk_volume_make("xfs", &xfs);
         disk_volume_make("ext4", &ext4);
     }
-    return run_suite_unless(why, "disk.shutdown", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "disk.shutdown", 60, setup, teardown, tests, countof(tests));
 }

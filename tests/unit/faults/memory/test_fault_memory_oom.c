@@ -7,6 +7,7 @@
  */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -105,9 +106,8 @@ START_TEST(a_chosen_child_dies_and_the_server_recovers)
 }
 END_TEST
 
-static int connect_forever(void *argument)
+static int connect_forever(void *)
 {
-    (void) argument;
     for (; !deadline_passed(context.deadline_ns); usleep(2000))
         PQfinish(PQsetdbLogin(PQhost(session), PQport(session), NULL, NULL, PQdb(session),
                               PQuser(session), NULL));
@@ -132,10 +132,8 @@ END_TEST
 /* The kernel drops it; the helper process does not have to replace it page by page. */
 static int advances;
 
-static enum status count_advance(const void *argument, struct error *err)
+static enum status count_advance(const void *, struct error *)
 {
-    (void) argument;
-    (void) err;
     advances++;
     return STATUS_OK;
 }
@@ -228,7 +226,7 @@ START_TEST(a_child_need_not_run_before_the_run)
     PQfinish(session);
     session = NULL;
     ck_assert_int_eq(process_wait_gone(backend, deadline_in_ms(READY_MS), &err), STATUS_OK);
-    for (size_t i = 0; i < sizeof absent / sizeof absent[0]; i++) {
+    for (size_t i = 0; i < countof(absent); i++) {
         OWNED_JSON json_t *values = drive_params(fault, absent[i]);
 
         ck_assert_int_eq(fault_call_supported(fault, &context, values, &err), STATUS_UNSUPPORTED);
@@ -263,7 +261,7 @@ int main(void)
     tcase_set_timeout(real, 60);
     if (skip_reason == NULL) {
         tcase_add_loop_test(real, a_chosen_child_dies_and_the_server_recovers, 0,
-                            sizeof children / sizeof children[0]);
+                            countof(children));
         tcase_add_test(real, the_postmaster_dies_and_none_of_its_children_for_it);
         tcase_add_test(real, a_full_page_cache_does_not_hold_the_kill_up);
         /* Only with CAP_SYS_RESOURCE does the helper stay behind a process below 1 MiB. */

@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -103,7 +104,7 @@ static void await_absent(const json_t *record)
  */
 static int take_memory(void *argument)
 {
-    size_t size = (size_t) * (const int64_t *) argument;
+    size_t size = (size_t) *(const int64_t *) argument;
 
     if (cgroup_join_in("memory", group, getpid(), NULL) != STATUS_OK)
         return 1;
@@ -283,7 +284,7 @@ enum { NEIGHBOUR_MIB = 64 };
 
 static int be_large_neighbour(void *argument)
 {
-    size_t size = (size_t) * (const int64_t *) argument;
+    size_t size = (size_t) *(const int64_t *) argument;
 
     if (cgroup_join_in("memory", neighbour_group, getpid(), NULL) != STATUS_OK)
         return 1;
@@ -427,7 +428,7 @@ START_TEST(there_is_exactly_one_set_point)
                                         "{\"usage\": \"80\"}", "{\"usage\": \"101%\"}",
                                         "{\"usage\": \"0%\"}"};
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         OWNED_JSON json_t *values = json_loads(wrong[i], 0, NULL);
         struct error err = {0};
         ck_assert_int_eq(fault_validate(fault, values, &err), STATUS_INVALID);

@@ -3,6 +3,7 @@
 /* memory.pressure pushes a real server, which has used its shared buffers, into a real swap file.
  */
 #include <signal.h>
+#include <stdcountof.h>
 #include <sys/mount.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -160,7 +161,7 @@ static int run_tests(const char *why_not)
                                   only_a_swappiness_of_0_is_no_swap};
 
     return run_suite_unless(why_not, "memory into swap", 120, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }
 
 /*

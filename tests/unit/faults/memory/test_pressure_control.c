@@ -6,7 +6,6 @@
  */
 #include <check.h>
 #include <math.h>
-#include <stdbool.h>
 
 #include "faults/memory/pressure_control.h"
 #include "lib/base/clock.h"

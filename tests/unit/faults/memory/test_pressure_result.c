@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What reports and certificates make of the numbers of memory.pressure. */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "tests/support/faults/fault_drive.h"
@@ -47,7 +49,7 @@ START_TEST(each_mode_has_its_sentence_and_conditions)
     OWNED_ARENA struct arena *arena = arena_new();
     char json[256];
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         drive_quotes(cases[i].numbers, json);
         struct fault_outcome outcome = {.arena = arena,
                                         .params =

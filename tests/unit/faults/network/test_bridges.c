@@ -3,6 +3,7 @@
 /* Network faults on a host with two containers behind a bridge, with DNAT and masquerade. */
 #include <poll.h>
 #include <sched.h>
+#include <stdcountof.h>
 #include <sys/socket.h>
 
 #include "agents/core/method.h"
@@ -257,7 +258,7 @@ START_TEST(isolation_spares_local_traffic_control_and_other_hosts)
     inject("node.isolate", "{}");
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
     EXPECT(stranger, false, false);
-    for (size_t i = 0; i < sizeof spared / sizeof spared[0]; i++)
+    for (size_t i = 0; i < countof(spared); i++)
         EXPECT(spared[i], true, true);
     undo();
 }
@@ -292,7 +293,7 @@ START_TEST(every_way_to_the_dcs_is_cut)
     inject("network.partition", "{'peers': ['n2'], 'only': 'dcs'}");
     drive_expect(fault, &context, record, EFFECT_ACTIVE);
     ck_assert_int_eq(drive_number("established_cut"), 6);
-    for (size_t i = 0; i < sizeof cut / sizeof cut[0]; i++)
+    for (size_t i = 0; i < countof(cut); i++)
         EXPECT(cut[i], false, false);
     EXPECT(of_peer, true, true);
     flow(&member, "127.0.0.1", DCS, &member, DCS);
@@ -429,5 +430,5 @@ int main(void)
 
     net_link_queue_program();
     return run_suite_unless(throwaway_isolate(), "containers on a bridge", 60, setup, teardown,
-                            tests, sizeof tests / sizeof tests[0]);
+                            tests, countof(tests));
 }

@@ -6,6 +6,7 @@
  */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -37,7 +38,7 @@ static const struct {
 } kinds[] = {{"network.delay", "{'peers': ['n2'], 'delay': 20}"},
              {"network.loss", "{'peers': ['n2'], 'loss': 30.0}"},
              {"network.rate", "{'peers': ['n2'], 'rate': 1000000}"}};
-enum { KINDS = sizeof kinds / sizeof kinds[0] };
+enum { KINDS = countof(kinds) };
 
 static struct fault_context context;
 static struct net_node n2, n3;
@@ -58,7 +59,7 @@ static void setup(void)
                                      .control_address = "10.9.0.3",
                                      .control_port = AGENT_PORT,
                                      .ha.dcs_port = DCS_PORT,
-                                     .peer_count = sizeof peers / sizeof peers[0],
+                                     .peer_count = countof(peers),
                                      .peers = peers};
 }
 

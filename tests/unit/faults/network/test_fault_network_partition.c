@@ -4,6 +4,7 @@
 #include <check.h>
 #include <errno.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -32,7 +33,7 @@ static struct fault_context context = {.node = "n1",
                                        .database_port = DATABASE_PORT,
                                        .control_address = "10.9.0.254",
                                        .control_port = AGENT_PORT,
-                                       .peer_count = sizeof peers / sizeof peers[0],
+                                       .peer_count = countof(peers),
                                        .peers = peers};
 static struct net_node n2, n3, control;
 static int agent, database;
@@ -150,7 +151,7 @@ static const struct {
 } shapes[] = {{"both", "drop"},   {"in", "drop"},   {"out", "drop"},
               {"both", "reject"}, {"in", "reject"}, {"out", "reject"}};
 
-enum { SHAPES = sizeof shapes / sizeof shapes[0] };
+enum { SHAPES = countof(shapes) };
 
 static json_t *prepare_shape(int index, const char *peer)
 {
@@ -340,7 +341,7 @@ START_TEST(a_record_that_names_a_foreign_table_is_refused)
     OWNED_JSON json_t *record = prepare_shape(0, "n2");
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; i < countof(names); i++) {
         json_object_set_new(record, "table", json_string(names[i]));
         ck_assert_int_eq(fault_call_inject(fault, &context, record, &err), STATUS_INVALID);
         ck_assert_int_eq(fault_call_undo(fault, &context, record, &err), STATUS_INVALID);
@@ -368,8 +369,7 @@ static Suite *suite(const char *skip_reason)
     TCase *pure = tcase_create("parameters");
     TCase *real = tcase_create("real network");
 
-    tcase_add_loop_test(pure, wrong_parameters_are_refused, 0,
-                        (int) (sizeof wrong / sizeof wrong[0]));
+    tcase_add_loop_test(pure, wrong_parameters_are_refused, 0, (int) countof(wrong));
     suite_add_tcase(result, pure);
     tcase_add_checked_fixture(real, setup, teardown);
     tcase_set_timeout(real, 60);

@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <check.h>
 #include <poll.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -29,7 +30,7 @@ static struct fault_context context = {.node = "n1",
                                        .database_port = DATABASE_PORT,
                                        .control_address = "10.9.0.254",
                                        .control_port = AGENT_PORT,
-                                       .peer_count = sizeof peers / sizeof peers[0],
+                                       .peer_count = countof(peers),
                                        .peers = peers};
 static struct net_node n2, stranger, control;
 static int agent, database;

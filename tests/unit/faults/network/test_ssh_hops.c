@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* Partitions of a node whose control connection goes through SSH. */
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -191,6 +192,5 @@ int main(void)
 
     if (why == NULL)
         net_hub_up();
-    return run_suite_unless(why, "SSH hops", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "SSH hops", 60, setup, teardown, tests, countof(tests));
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -63,7 +64,7 @@ START_TEST(wrong_parameters_are_refused)
     static const char *const wrong[] = {"{\"cut\": true}", "{\"node\": 3}", "{\"nod\": \"n2\"}"};
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         OWNED_JSON json_t *params = json_loads(wrong[i], 0, NULL);
         ck_assert_ptr_nonnull(params);
         ck_assert_int_eq(fault_validate(fault, params, &err), STATUS_INVALID);

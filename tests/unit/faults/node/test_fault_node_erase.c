@@ -6,6 +6,7 @@
  * user's files. Its primary is on another file system. Some cases first exchange the two roles.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -466,7 +467,7 @@ static json_t *erase_as_release_1_5(void)
                                         "had_room", "inode",   "helper"};
     json_t *record = drive_prepare(fault, &context, "{'rollback': true}");
 
-    for (size_t i = 0; i < sizeof added / sizeof added[0]; i++)
+    for (size_t i = 0; i < countof(added); i++)
         json_object_del(json_object_get(record, "erase"), added[i]);
     pg_ctl(DATA, "-m immediate stop");
     must_shell("cd " TOP " && all=$(ls -A) && install -d -m 700 ordeal-aside.test-erase " ASIDE
@@ -601,6 +602,5 @@ int main(void)
         disk_volume_make("xfs", &xfs);
         disk_volume_make("ext4", &ext4);
     }
-    return run_suite_unless(why, "node.erase", 90, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "node.erase", 90, setup, teardown, tests, countof(tests));
 }

@@ -2,6 +2,7 @@
 /* tier: full */
 /* takes: 40 s */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -118,7 +119,7 @@ START_TEST(the_first_record_of_a_page_says_whether_it_is_repaired)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t table = 0; table < sizeof in_dump / sizeof in_dump[0]; table++) {
+    for (size_t table = 0; table < countof(in_dump); table++) {
         struct wal_pages pages = {.table = in_dump[table].table};
         wal_pages_parse(arena, dump, &pages);
         ck_assert_uint_eq(pages.count, in_dump[table].count);
@@ -401,5 +402,5 @@ int main(void)
                                   a_standby_gets_its_page_from_a_checkpoint_of_the_primary};
 
     return run_suite_unless(why, "fault node.torn-write", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

@@ -6,6 +6,7 @@
  */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
@@ -251,6 +252,5 @@ int main(void)
         disk_volume_make("xfs", &xfs);
         disk_volume_make("ext4", &ext4);
     }
-    return run_suite_unless(why, "unfinished mkfs", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+    return run_suite_unless(why, "unfinished mkfs", 60, setup, teardown, tests, countof(tests));
 }

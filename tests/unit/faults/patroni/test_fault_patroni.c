@@ -8,6 +8,7 @@
 #include <check.h>
 #include <libgen.h>
 #include <limits.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/fault/fault_record.h"
@@ -486,7 +487,7 @@ START_TEST(what_is_left_is_named_and_removed_by_its_remedy)
     ck_assert_ptr_null(strstr(patroni_value_text(arena, before), "hidden-token"));
     setenv("PATH", BIN ":/usr/bin:/bin", 1);
     setenv("PATRONICTL_CONFIG_FILE", HERE "n1.yml", 1);
-    for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++)
+    for (size_t i = 0; i < countof(leftovers); i++)
         residue_case_run(&leftovers[i], fingerprint_of_node, n1, question_of_n1());
 }
 END_TEST
@@ -584,7 +585,7 @@ int main(void)
     }
     TCase *timed = add_cases(suite, "timed", &a_change_without_effect_is_refused_before_the_run, 1);
     tcase_set_tags(timed, "alone");
-    add_cases(suite, "on one cluster", tests, sizeof tests / sizeof tests[0]);
+    add_cases(suite, "on one cluster", tests, countof(tests));
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_VERBOSE);
     int failed = srunner_ntests_failed(runner);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Edits of Patroni's configuration by overlapping faults, and which keys and values are allowed. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/patroni/patroni_edit.h"
@@ -165,7 +166,7 @@ START_TEST(bad_keys_and_values_are_refused_with_the_reason)
         {"failsafe_mode=quorum", "true or false"},
     };
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+    for (size_t i = 0; i < countof(wrong); i++)
         drive_expect_invalid(fault_find("patroni.config"),
                              arena_printf(arena, "{'settings': '%s'}", wrong[i][0]), wrong[i][1]);
     ck_assert_int_eq(patroni_keys_check(parsed("{}"), changes_of("ttl=29"), NULL),

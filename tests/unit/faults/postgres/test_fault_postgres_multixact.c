@@ -2,6 +2,7 @@
 /* tier: full */
 /* postgres.multixact: do locks of the same rows make multixacts, and is nothing left of them? */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/postgres/stress.h"
@@ -18,7 +19,7 @@ static const char *const kinds[] = {"foreign-key", "key-share", "share", "savepo
 
 START_TEST(each_kind_makes_them)
 {
-    for (size_t i = 0; i < sizeof kinds / sizeof kinds[0]; i++) {
+    for (size_t i = 0; i < countof(kinds); i++) {
         char params[160];
         snprintf(params, sizeof params,
                  "{'kind': '%s', 'clients': 6, 'updaters': 2, 'pause': 20, 'reach': 'multixacts'}",
@@ -116,5 +117,5 @@ int main(void)
                                   without_a_primary_it_is_not_undone};
 
     return run_suite_unless(throwaway_isolate(), "postgres.multixact", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

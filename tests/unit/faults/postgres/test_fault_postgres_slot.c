@@ -3,6 +3,7 @@
 /* postgres.slot and postgres.logical-lag on a real server, which may be down at the end. */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #include "faults/database.h"
@@ -156,5 +157,5 @@ int main(void)
                                   a_subscriber_stays_behind, a_server_without_logical_wal_is_told};
 
     return run_suite_unless(throwaway_isolate(), "postgres slots", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

@@ -5,6 +5,7 @@
  * is too weak does not, and nothing is left.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -358,5 +359,5 @@ int main(void)
                                   the_commits_of_the_application_keep_waiting_if_asked};
 
     return run_suite_unless(throwaway_isolate(), "postgres stresses", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

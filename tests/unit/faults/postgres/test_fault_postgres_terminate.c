@@ -2,6 +2,7 @@
 /* tier: fast */
 /* Which sessions a rule of postgres.terminate finds, and what becomes of them, on a real server. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -135,7 +136,7 @@ static const struct {
 
 START_TEST(wrong_parameters_are_refused)
 {
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+    for (size_t i = 0; i < countof(wrong); i++)
         drive_expect_invalid(fault, wrong[i].params, wrong[i].complaint);
 }
 END_TEST

@@ -2,6 +2,8 @@
 /* tier: fast */
 /* takes: 25 s */
 /* A storm fills a real server's slots, and row locks overflow its caches. Each says so. */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "tests/support/suite.h"
 #include "tests/unit/faults/postgres/stress_server.h"
@@ -111,5 +113,5 @@ int main(void)
         the_sessions_can_wait_for_the_quorum};
 
     return run_suite_unless(throwaway_isolate(), "results of stresses", 120, NULL, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

@@ -2,6 +2,7 @@
 /* tier: full */
 /* Stresses on a real server whose counters pg_resetwal has placed shortly before a wraparound. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "faults/connections/id_space.h"
@@ -116,7 +117,7 @@ START_TEST(each_load_that_takes_many_transaction_ids_is_refused)
     };
 
     leave_transactions(10000000);
-    for (size_t i = 0; i < sizeof greedy / sizeof greedy[0]; i++)
+    for (size_t i = 0; i < countof(greedy); i++)
         expect_refused(greedy[i][0], greedy[i][1], "transaction IDs are left");
     expect_accepted("postgres.subtransactions", "{'subtransactions': 100}");
     expect_accepted("postgres.update", "{'kind': 'read'}");
@@ -185,5 +186,5 @@ int main(void)
                                   the_last_members_are_left_too};
 
     return run_suite_unless(throwaway_isolate(), "stresses before a wraparound", 60, setup,
-                            teardown, tests, sizeof tests / sizeof tests[0]);
+                            teardown, tests, countof(tests));
 }

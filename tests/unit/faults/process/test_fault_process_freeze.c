@@ -2,6 +2,7 @@
 /* tier: full */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -97,7 +98,7 @@ START_TEST(wrong_parameters_are_refused)
                                         "{\"process\": \"everything\", \"count\": 1}"};
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         OWNED_JSON json_t *params = json_loads(wrong[i], 0, NULL);
         ck_assert_int_eq(fault_validate(fault, params, &err), STATUS_INVALID);
     }

@@ -2,6 +2,7 @@
 /* tier: fast */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -350,8 +351,7 @@ static Suite *suite(const char *skip_reason)
     TCase *pure = tcase_create("parameters");
     TCase *real = tcase_create("real server");
 
-    tcase_add_loop_test(pure, wrong_parameters_are_refused, 0,
-                        (int) (sizeof wrong / sizeof wrong[0]));
+    tcase_add_loop_test(pure, wrong_parameters_are_refused, 0, (int) countof(wrong));
     tcase_add_test(pure, a_node_without_a_database_is_unsupported);
     suite_add_tcase(result, pure);
     tcase_add_checked_fixture(real, setup, teardown);
@@ -364,7 +364,7 @@ static Suite *suite(const char *skip_reason)
     tcase_add_test(real, children_born_meanwhile_die_too);
     tcase_add_test(real, all_children_but_not_the_postmaster);
     tcase_add_loop_test(real, a_client_that_logs_out_is_no_effect_on_the_server, 0,
-                        (int) (sizeof after_logout / sizeof after_logout[0]));
+                        (int) countof(after_logout));
     tcase_add_test(real, none_of_that_kind_is_an_error);
     tcase_add_test(real, a_reused_pid_is_not_hit);
     tcase_add_test(real, ordeal_itself_is_refused);

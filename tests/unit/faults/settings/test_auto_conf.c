@@ -2,6 +2,7 @@
 /* tier: unit */
 /* postgresql.auto.conf as text and as a file, in the forms that PostgreSQL and people write. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -36,7 +37,7 @@ START_TEST(values_are_read)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+    for (size_t i = 0; i < countof(values); i++) {
         const char *value = auto_conf_value(arena, text, values[i].name);
         ck_assert_pstr_eq(value, values[i].value);
     }
@@ -62,7 +63,7 @@ START_TEST(what_is_written_is_read_again)
 {
     static const char *const written[] = {"", "off", "it's", "a\\b", "''", "\\'", "# no comment"};
 
-    for (size_t i = 0; i < sizeof written / sizeof written[0]; i++) {
+    for (size_t i = 0; i < countof(written); i++) {
         OWNED_ARENA struct arena *arena = arena_new();
         OWNED_BUFFER struct buffer next = BUFFER(AUTO_CONF_MAX);
         auto_conf_replace(text, "log_line_prefix", written[i], &next);

@@ -3,6 +3,7 @@
 /* postgres.settings on a real server: what is changed comes back, also when the server is down. */
 #include <check.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -139,7 +140,7 @@ static const struct {
 
 START_TEST(wrong_parameters_are_refused)
 {
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+    for (size_t i = 0; i < countof(wrong); i++)
         drive_expect_invalid(fault, wrong[i].params, wrong[i].complaint);
     drive_expect_invalid(fault, "{'settings': 'pgrst.jwt_secret=a'}", "may be a secret");
 }
@@ -291,10 +292,8 @@ END_TEST
 
 /* --- a restart ------------------------------------------------------------------------------- */
 
-static enum status restart_server(void *restarts, int64_t deadline_ns, struct error *err)
+static enum status restart_server(void *restarts, int64_t, struct error *)
 {
-    (void) deadline_ns;
-    (void) err;
     ++*(int *) restarts;
     if (pg_postmaster(server.data) != 0) {
         stop_server();

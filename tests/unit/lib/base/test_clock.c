@@ -27,9 +27,8 @@ START_TEST(a_wait_sleeps_for_its_interval)
 }
 END_TEST
 
-static void ignore(int number)
+static void ignore(int)
 {
-    (void) number;
 }
 
 START_TEST(signals_do_not_end_a_sleep_until_an_instant)

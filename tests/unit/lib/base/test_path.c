@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
+
 #include "lib/base/path.h"
 #include "tests/support/suite.h"
 
@@ -20,7 +22,7 @@ static const struct {
 
 START_TEST(a_path_is_within_its_folders)
 {
-    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++)
+    for (size_t i = 0; i < countof(rows); i++)
         ck_assert_msg(path_is_within(rows[i].path, rows[i].folder) == rows[i].within, "%s in %s",
                       rows[i].path, rows[i].folder);
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
 /* Random values, quoted and read back by the real sh, libpq and PostgreSQL. SEED=N for others. */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -19,8 +20,6 @@
 
 enum { VALUES = 300, PIECES_MAX = 8, RUN_MS = 60000, TEXT_MAX = 1024 * 1024 };
 
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
-
 static struct throwaway server;
 static struct arena *arena;
 static const char *values[VALUES + 1];
@@ -34,7 +33,7 @@ static const char *random_value(unsigned *seed)
     const char *value = "";
 
     for (int left = 1 + rand_r(seed) % PIECES_MAX; left > 0 && strlen(value) < 48; left--)
-        value = arena_printf(arena, "%s%s", value, pieces[(size_t) rand_r(seed) % COUNT(pieces)]);
+        value = arena_printf(arena, "%s%s", value, pieces[(size_t) rand_r(seed) % countof(pieces)]);
     return value;
 }
 
@@ -47,7 +46,7 @@ static void make_values(void)
 
     arena = arena_new();
     for (size_t i = 0; i < VALUES; i++)
-        values[i] = i < COUNT(usual) ? usual[i] : random_value(&seed);
+        values[i] = i < countof(usual) ? usual[i] : random_value(&seed);
 }
 
 static void free_values(void)
@@ -258,5 +257,5 @@ int main(void)
         libpq_finds_the_password,      postgresql_reads_the_same_value};
 
     return run_suite_unless(throwaway_isolate(), "quote", 120, make_values, free_values, tests,
-                            COUNT(tests));
+                            countof(tests));
 }

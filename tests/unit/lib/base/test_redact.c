@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -9,7 +10,6 @@
 #include "lib/data/random.h"
 #include "tests/support/suite.h"
 
-#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 #define X "Zq9Xw7"
 #define PEM(word) "-----" word " RSA PRIVATE KEY-----"
 
@@ -80,7 +80,7 @@ START_TEST(the_context_gives_a_secret_away)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < COUNT(secret); i++)
+    for (size_t i = 0; i < countof(secret); i++)
         ck_assert_msg(strstr(redact_text(arena, secret[i], NULL), X) == NULL, "%s", secret[i]);
     ck_assert(redact_names_secret("repo1-cipher-pass") && redact_names_secret("WALG_S3_SSE_C"));
     ck_assert_str_eq(redact_argument(arena, "--password", "a b"), REDACTED);
@@ -94,7 +94,7 @@ START_TEST(diagnostics_survive_even_weak_passwords)
     redact_learn_environment((const char *const[]){"PGPASSWORD=postgres", "A_TOKEN=1",
                                                    "B_KEY=", "C_PASS=password", "D_PASS=543200",
                                                    "E_PASS=authentic", "USER=duplicate", NULL});
-    for (size_t i = 0; i < COUNT(ordinary); i++)
+    for (size_t i = 0; i < countof(ordinary); i++)
         expect(ordinary[i], ordinary[i]);
     expect("password=postgres 543200 01.543200 authentic",
            "password=[redacted] [redacted] 01.543200 [redacted]");
@@ -114,7 +114,7 @@ START_TEST(a_learned_value_is_removed_in_every_spelling)
     redact_learn_command((const char *const[]){"tool", "--token", "four-444", NULL});
     redact_learn_from(
         "{\"A_KEY\": \"five 555\", \"REGION\": \"north-1\", \"B_KEY\": \"six-6666\"}");
-    for (size_t i = 0; i < COUNT(spellings); i++)
+    for (size_t i = 0; i < countof(spellings); i++)
         expect(spellings[i], REDACTED);
     expect("/dev/null north-1", "/dev/null north-1");
 }
@@ -155,7 +155,7 @@ static const char *noise(struct arena *arena, uint64_t *random)
     const char *text = "";
 
     for (uint64_t left = random_next(random) % 20; left > 0; left--)
-        text = arena_printf(arena, "%s%s", text, parts[random_next(random) % COUNT(parts)]);
+        text = arena_printf(arena, "%s%s", text, parts[random_next(random) % countof(parts)]);
     return text;
 }
 
@@ -166,9 +166,9 @@ START_TEST(random_texts_lose_their_secrets_however_they_are_split)
         OWNED_ARENA struct arena *arena = arena_new();
         uint64_t random = seed;
         const char *before = noise(arena, &random), *after = noise(arena, &random);
-        const char *kept = ordinary[random_next(&random) % COUNT(ordinary)];
-        const char *text =
-            arena_printf(arena, "%s %s %s.\n%s", before, secret[seed % COUNT(secret)], after, kept);
+        const char *kept = ordinary[random_next(&random) % countof(ordinary)];
+        const char *text = arena_printf(arena, "%s %s %s.\n%s", before,
+                                        secret[seed % countof(secret)], after, kept);
         const char *whole = redact_text(arena, text, NULL);
         const char *tight = in_pieces(arena, text, 90, 1, &random);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -125,7 +126,7 @@ START_TEST(throughput)
     ck_assert_int_eq(value, 2 * 1024 * 1024);
     ck_assert_int_eq(units_throughput("100Mbit/s", &value, &err), STATUS_OK);
     ck_assert_int_eq(value, 12500000);
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+    for (size_t i = 0; i < countof(wrong); i++)
         ck_assert_int_eq(units_throughput(wrong[i], &value, &err), STATUS_INVALID);
 }
 END_TEST
@@ -142,7 +143,7 @@ START_TEST(rates_and_percentages)
     ck_assert_int_eq(units_rate("2.5/s", &value, &err), STATUS_OK);
     ck_assert_double_eq_tol(value, 2.5, 1e-9);
     static const char *const same[] = {"2", "2 / s", "2 tps", "120/min", "7_200/h", "2e0/sec"};
-    for (size_t i = 0; i < sizeof same / sizeof same[0]; i++) {
+    for (size_t i = 0; i < countof(same); i++) {
         value = 0;
         ck_assert_int_eq(units_rate(same[i], &value, &err), STATUS_OK);
         ck_assert_double_eq(value, 2);
@@ -152,7 +153,7 @@ START_TEST(rates_and_percentages)
     ck_assert_double_eq_tol(value, 80, 1e-9);
     static const char *const wrong[] = {"100s",  "100/",  "/s",   "-1/s", "0x10", "inf",
                                         "1e999", "1,000", "1./s", ".",    "%",    ""};
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         ck_assert_int_eq(units_rate(wrong[i], &value, &err), STATUS_INVALID);
         ck_assert_int_eq(units_percentage(wrong[i], &value, &err), STATUS_INVALID);
     }
@@ -168,7 +169,7 @@ START_TEST(integers)
     ck_assert_int_eq(units_integer("9223372036854775807", &value, &err), STATUS_OK);
     ck_assert_int_eq(value, INT64_MAX);
     static const char *const wrong[] = {"9223372036854775808", "-1", "1.0", "1k", "", " 1"};
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++)
+    for (size_t i = 0; i < countof(wrong); i++)
         ck_assert_int_eq(units_integer(wrong[i], &value, &err), STATUS_INVALID);
     ck_assert_int_eq(value, INT64_MAX);
 }
@@ -193,7 +194,7 @@ START_TEST(texts_round_trip)
     struct error err = {0};
     char text[32];
 
-    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+    for (size_t i = 0; i < countof(values); i++) {
         int64_t value = -1;
 
         units_duration_text(values[i], text, sizeof text);
@@ -295,7 +296,7 @@ START_TEST(no_text_is_of_two_kinds)
         double real = 0;
 
         for (int64_t j = 1, length = 2 + below(4); j < length; j++)
-            text[j] = pieces[below(sizeof pieces / sizeof pieces[0])][0];
+            text[j] = pieces[below(countof(pieces))][0];
         int kinds = (units_duration(text, &whole, NULL) == STATUS_OK) +
                     (units_size(text, &whole, NULL) == STATUS_OK) +
                     (units_throughput(text, &whole, NULL) == STATUS_OK) +
@@ -315,8 +316,8 @@ int main(void)
     TCase *units = tcase_create("units");
 
     tcase_set_timeout(units, 20);
-    tcase_add_loop_test(units, duration, 0, sizeof durations / sizeof durations[0]);
-    tcase_add_loop_test(units, size, 0, sizeof sizes / sizeof sizes[0]);
+    tcase_add_loop_test(units, duration, 0, countof(durations));
+    tcase_add_loop_test(units, size, 0, countof(sizes));
     tcase_add_test(units, throughput);
     tcase_add_test(units, rates_and_percentages);
     tcase_add_test(units, integers);

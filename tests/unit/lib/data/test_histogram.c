@@ -2,7 +2,7 @@
 /* tier: unit */
 /* The histogram's stated error, against an exact sort. */
 #include <math.h>
-#include <stdbool.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -83,7 +83,7 @@ START_TEST(percentiles_of_a_merge)
     draw(samples);
     histogram_merge(&histogram, &other);
     ck_assert_uint_eq(histogram.count, SAMPLES);
-    for (size_t i = 0; i < sizeof(percents) / sizeof(percents[0]); i++) {
+    for (size_t i = 0; i < countof(percents); i++) {
         size_t rank = (size_t) ceil(percents[i] / 100 * SAMPLES);
         uint64_t exact = samples[rank - 1];
         uint64_t reported = histogram_percentile(&histogram, percents[i]);

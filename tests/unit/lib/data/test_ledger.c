@@ -3,6 +3,7 @@
 /* Reading of ledgers and present sets, and the whole table of outcome classes. */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -236,7 +237,7 @@ START_TEST(refuses_impossible_records)
     };
     write_ledger(5, 100);
 
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
+    for (size_t i = 0; i < countof(bad); i++) {
         struct error err;
         struct ledger_record record = sealed(bad[i]);
         write_at(record_offset(3), &record, sizeof(record));
@@ -446,14 +447,14 @@ int main(void)
     TCase *classes_case = tcase_create("classes");
     tcase_add_test(classes_case, names);
     tcase_add_test(classes_case, digest);
-    tcase_add_loop_test(classes_case, classes, 0, sizeof(outcomes) / sizeof(outcomes[0]));
+    tcase_add_loop_test(classes_case, classes, 0, countof(outcomes));
     suite_add_tcase(suite, classes_case);
 
     TCase *sets = tcase_create("present sets");
     tcase_add_checked_fixture(sets, setup, teardown);
     tcase_add_test(sets, present_set);
     tcase_add_test(sets, empty_present_set);
-    tcase_add_loop_test(sets, malformed_present_set, 0, sizeof(malformed) / sizeof(malformed[0]));
+    tcase_add_loop_test(sets, malformed_present_set, 0, countof(malformed));
     suite_add_tcase(suite, sets);
 
     SRunner *runner = srunner_create(suite);

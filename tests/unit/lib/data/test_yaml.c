@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <check.h>
+#include <stdcountof.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -206,9 +207,7 @@ struct sample {
 };
 
 #define FIELD(key, kind, ...)                                                                      \
-    {                                                                                              \
-        .name = #key, .type = kind, .offset = offsetof(struct sample, key), __VA_ARGS__            \
-    }
+    {.name = #key, .type = kind, .offset = offsetof(struct sample, key), __VA_ARGS__}
 
 static const struct yaml_field fields[] = {
     FIELD(text, YAML_TEXT, .required = true),
@@ -362,8 +361,8 @@ int main(void)
 
     tcase_add_checked_fixture(yaml, setup, teardown);
     tcase_add_test(yaml, tree_knows_places);
-    tcase_add_loop_test(yaml, refuses, 0, sizeof refused / sizeof refused[0]);
-    tcase_add_loop_test(yaml, accepts, 0, sizeof accepted / sizeof accepted[0]);
+    tcase_add_loop_test(yaml, refuses, 0, countof(refused));
+    tcase_add_loop_test(yaml, accepts, 0, countof(accepted));
     tcase_add_loop_test(yaml, reads_utf16, 0, 4);
     tcase_add_loop_test(yaml, booleans_and_choices_in_any_spelling, 0, 6);
     tcase_add_test(yaml, null_is_absent_but_its_key_is_checked);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <errno.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
@@ -112,7 +113,7 @@ START_TEST(log_records_are_split_and_malformed_ones_skipped)
     int ends[2];
 
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, ends), 0);
-    for (size_t i = 0; i < sizeof records / sizeof *records; i++)
+    for (size_t i = 0; i < countof(records); i++)
         ck_assert_int_gt(write(ends[1], records[i], strlen(records[i])), 0);
     ck_assert(kmsg_next(ends[0], &record));
     ck_assert_int_eq(record.sequence, 41);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -31,9 +32,8 @@ static void teardown(void)
     ck_assert_msg(cgroup_remove(group, deadline_in_ms(5000), &err) == STATUS_OK, "%s", err.message);
 }
 
-static int wait_for_ever(void *argument)
+static int wait_for_ever(void *)
 {
-    (void) argument;
     for (;;)
         pause();
     return 0;
@@ -53,7 +53,7 @@ START_TEST(refuses_paths_that_lead_elsewhere)
     static const char *const bad[] = {"", "/", "/a", "../a", "a/../b"};
     struct error err;
 
-    for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
+    for (size_t i = 0; i < countof(bad); i++)
         ck_assert_int_eq(cgroup_create(bad[i], &err), STATUS_INVALID);
 }
 END_TEST
@@ -290,7 +290,5 @@ int main(void)
 
     if (!root)
         puts("control groups need root: only paths were tested");
-    return root ? run_suite("cgroup", 30, setup, teardown, live, sizeof(live) / sizeof(live[0])) |
-                      failed
-                : failed;
+    return root ? run_suite("cgroup", 30, setup, teardown, live, countof(live)) | failed : failed;
 }

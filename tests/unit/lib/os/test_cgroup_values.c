@@ -114,9 +114,8 @@ START_TEST(who_wants_more_than_the_limit_is_counted)
 }
 END_TEST
 
-static int spin(void *argument)
+static int spin(void *)
 {
-    (void) argument;
     for (volatile uint64_t turns = 0;; turns = turns + 1)
         ;
     return 0;

@@ -57,9 +57,8 @@ START_TEST(a_container_is_found_anew_by_its_data_directory)
 }
 END_TEST
 
-static bool hang(const void *argument)
+static bool hang(const void *)
 {
-    (void) argument;
     return usleep(30000000) == 0;
 }
 

@@ -25,29 +25,24 @@ static void teardown(void)
     loop_free(loop);
 }
 
-static void count(void *argument)
+static void count(void *)
 {
-    (void) argument;
     calls++;
 }
 
-static void stop(void *argument)
+static void stop(void *)
 {
-    (void) argument;
     loop_stop(loop);
 }
 
-static void remove_other(void *argument, short events)
+static void remove_other(void *, short)
 {
-    (void) argument;
-    (void) events;
     calls++;
     loop_remove(loop, other);
 }
 
-static void on_signal(void *argument, int number)
+static void on_signal(void *, int number)
 {
-    (void) argument;
     calls += number == SIGUSR1;
 }
 

@@ -2,6 +2,7 @@
 /* tier: unit */
 #include <pwd.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -121,9 +122,8 @@ START_TEST(unknown_user_is_an_error)
 }
 END_TEST
 
-static int sleep_long(void *argument)
+static int sleep_long(void *)
 {
-    (void) argument;
     sleep(60);
     return 0;
 }
@@ -174,7 +174,7 @@ START_TEST(init_self_and_ancestors_are_refused)
     struct process_id id;
     pid_t pids[] = {1, getpid(), getppid()};
 
-    for (size_t i = 0; i < sizeof pids / sizeof pids[0]; i++) {
+    for (size_t i = 0; i < countof(pids); i++) {
         ck_assert_int_eq(process_identify(pids[i], &id, &err), STATUS_OK);
         ck_assert_int_eq(process_signal(id, SIGCONT, &err), STATUS_REFUSED);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* The error of a program that failed reaches the message, and its output the keeper. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -16,11 +17,10 @@ static void keep(void *argument, const char *text)
     buffer_puts(argument, text);
 }
 
-static const char *const *secrets(void *argument, struct arena *arena)
+static const char *const *secrets(void *, struct arena *)
 {
     static const char *const known[] = {"open sesame", NULL};
 
-    (void) argument, (void) arena;
     return known;
 }
 
@@ -63,7 +63,7 @@ START_TEST(the_error_is_found_wherever_it_is)
     };
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         ck_assert_str_eq(program_error(arena, cases[i][0]), cases[i][1]);
 }
 
@@ -79,9 +79,11 @@ START_TEST(an_error_on_stdout_counts)
 
 START_TEST(an_error_after_much_progress_is_not_lost)
 {
-    run("exec >&2; echo begun; yes 'INFO: one more file has been copied to the storage' |"
-        " head -n 50000; echo 'ERROR: disk full'; echo bye; exit 1",
-        &err);
+    ck_assert_int_eq(
+        run("exec >&2; echo begun; yes 'INFO: one more file has been copied to the storage' |"
+            " head -n 50000; echo 'ERROR: disk full'; echo bye; exit 1",
+            &err),
+        STATUS_FAILED);
     ck_assert_str_eq(err.message, "sh exited with code 1: ERROR: disk full");
     ck_assert_ptr_nonnull(strstr(buffer_text(&kept), "\nbegun\n"));
     ck_assert_ptr_nonnull(strstr(buffer_text(&kept), "bytes left out\n"));
@@ -91,19 +93,21 @@ START_TEST(an_error_after_much_progress_is_not_lost)
 
 START_TEST(of_many_errors_the_first_and_the_last_are_named)
 {
-    run("seq -f 'error: number %g.' 500 >&2; kill -KILL $$", &err);
+    ck_assert_int_eq(run("seq -f 'error: number %g.' 500 >&2; kill -KILL $$", &err), STATUS_FAILED);
     ck_assert_ptr_nonnull(strstr(err.message, "signal 9: error: number 1.; "));
     ck_assert_ptr_nonnull(strstr(err.message, "number 500."));
 }
 
 START_TEST(secrets_reach_nothing)
 {
-    run("echo 'error: open sesame; password=hunter2 WALG_LIBSODIUM_KEY=hunter2 end' >&2;"
-        " echo s3://u:hunter2@host; exit 1",
-        &err);
+    ck_assert_int_eq(
+        run("echo 'error: open sesame; password=hunter2 WALG_LIBSODIUM_KEY=hunter2 end' >&2;"
+            " echo s3://u:hunter2@host; exit 1",
+            &err),
+        STATUS_FAILED);
     const char *const texts[] = {err.message, err.detail, buffer_text(&kept)};
 
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+    for (size_t i = 0; i < countof(texts); i++)
         ck_assert_msg(strstr(texts[i], "hunter2") == NULL && strstr(texts[i], "sesame") == NULL &&
                           strstr(texts[i], "[redacted] end") != NULL,
                       "%s", texts[i]);

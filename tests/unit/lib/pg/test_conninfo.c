@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "lib/pg/conninfo.h"
 #include "tests/support/suite.h"
@@ -22,7 +24,7 @@ START_TEST(texts_are_read_as_libpq_reads_them)
     };
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         ck_assert_str_eq(conninfo_text(arena, conninfo_parse(arena, cases[i][0])), cases[i][1]);
 }
 END_TEST

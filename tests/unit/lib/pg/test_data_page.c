@@ -2,6 +2,7 @@
 /* tier: unit */
 /* test_postgres_pages compares the checksum with that of a real server. */
 #include <check.h>
+#include <stdcountof.h>
 
 #include "lib/pg/data_page.h"
 #include "tests/support/suite.h"
@@ -35,7 +36,7 @@ START_TEST(the_header_is_verified_without_checksums)
     static const uint16_t changes[][2] = {
         {FLAGS, 8}, {LOWER, 8001}, {UPPER, 8193}, {SPECIAL, 8200}, {SPECIAL, 8190}};
 
-    for (size_t i = 0; i < sizeof changes / sizeof changes[0]; i++)
+    for (size_t i = 0; i < countof(changes); i++)
         ck_assert_pstr_eq(problem_with(changes[i][0], changes[i][1], false, 7),
                           "has an invalid header");
     ck_assert_pstr_eq(problem_with(LSN, 101, false, 7), "has an LSN beyond the end of the WAL");

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* SEED=N in the environment generates other logs. */
+#include <stdcountof.h>
+
 #include "lib/base/file.h"
 #include "lib/base/owned.h"
 #include "lib/pg/log_filter.h"
@@ -118,7 +120,7 @@ START_TEST(examples)
         {TAG "[3-2] DETAIL:  End of WAL reached on timeline 1\n", NULL},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         OWNED_BUFFER struct buffer output = filtered(cases[i][0], strlen(cases[i][0]), false);
         ck_assert_str_eq(buffer_text(&output), cases[i][cases[i][1] != NULL]);
     }

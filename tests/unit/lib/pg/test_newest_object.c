@@ -3,6 +3,7 @@
 #include "lib/pg/newest_object.h"
 
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "tests/support/suite.h"
@@ -35,7 +36,7 @@ static const struct {
 #define EXPECT(names, of, folder, expected)                                                        \
     do {                                                                                           \
         struct newest_object newest = {.kind = (of), .below = strlen(folder) + 1};                 \
-        for (size_t i = 0; i < sizeof(names) / sizeof(names)[0]; i++)                              \
+        for (size_t i = 0; i < countof(names); i++)                                                \
             if (strncmp((names)[i].name, folder, strlen(folder)) == 0)                             \
                 newest_object_consider(&newest, (names)[i].name, (names)[i].bytes);                \
         ck_assert_str_eq(newest.name, expected);                                                   \

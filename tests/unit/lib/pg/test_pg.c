@@ -4,6 +4,7 @@
 
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -25,7 +26,7 @@ START_TEST(test_lsn_both_ways)
     };
     char text[PG_LSN_TEXT_SIZE];
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         ck_assert_uint_eq(pg_lsn_parse(cases[i].text), cases[i].lsn);
         pg_lsn_text(cases[i].lsn, text);
         ck_assert_str_eq(text, cases[i].text);
@@ -41,7 +42,7 @@ START_TEST(test_lsn_malformed_is_zero)
                                         "-1/2", "1/2/3", "123456789/1", "1/123456789"};
 
     ck_assert_uint_eq(pg_lsn_parse(NULL), 0);
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         ck_assert_msg(pg_lsn_parse(cases[i]) == 0, "%s", cases[i]);
 }
 END_TEST

@@ -5,6 +5,7 @@
 #include <check.h>
 #include <linux/capability.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -121,7 +122,7 @@ START_TEST(a_real_server_is_listed)
     struct pg_processes found = list(arena);
 
     ck_assert_int_eq(found.items[0].class, PG_POSTMASTER);
-    for (size_t i = 0; i < sizeof single / sizeof single[0]; i++)
+    for (size_t i = 0; i < countof(single); i++)
         ck_assert_uint_eq(count_class(&found, single[i]), 1);
     ck_assert_uint_eq(count_class(&found, PG_BACKEND), 2);
     ck_assert_uint_eq(count_class(&found, PG_WALSENDER), 0);
@@ -233,7 +234,7 @@ static Suite *suite(const char *skip_reason)
     TCase *pure = tcase_create("pure");
     TCase *real = tcase_create("real server");
 
-    tcase_add_loop_test(pure, a_title_tells_the_class, 0, (int) (sizeof titles / sizeof titles[0]));
+    tcase_add_loop_test(pure, a_title_tells_the_class, 0, (int) countof(titles));
     tcase_add_test(pure, names_go_both_ways);
     tcase_add_test(pure, nothing_runs_in_an_unknown_folder);
     suite_add_tcase(result, pure);

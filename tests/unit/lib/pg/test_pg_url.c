@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -72,7 +73,7 @@ START_TEST(no_error_quotes_a_password)
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_url url;
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         struct error err = {0};
 
         ck_assert_msg(pg_url_parse(arena, wrong[i], &url, &err) == STATUS_INVALID, "%s", wrong[i]);
@@ -117,7 +118,7 @@ START_TEST(the_urls_of_drivers_are_translated_or_the_part_is_named)
         {"prisma+postgres://db/?api_key=x", "scheme prisma+postgres "}};
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct pg_url url;
         struct error err = {0};
 
@@ -220,7 +221,7 @@ START_TEST(a_member_is_a_host_with_an_optional_port)
     OWNED_ARENA struct arena *arena = arena_new();
     struct pg_host host;
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         ck_assert_str_eq(pg_host_parse(arena, names[i][0], 7, &host) ? host.name : "invalid",
                          names[i][1]);
     ck_assert(!pg_is_url("site/topology.yaml"));

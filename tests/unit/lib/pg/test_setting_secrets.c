@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -102,7 +103,7 @@ START_TEST(a_digest_does_not_depend_on_the_spelling)
                  {"top", "TOP", "all", "enum", ""}};
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         for (int same = 0; same < 2; same++) {
             const json_t *json = hidden(
                 arena,
@@ -129,7 +130,7 @@ START_TEST(a_stored_digest_depends_on_the_key)
         "{'patroni_config': {'tags.a': {'value': 'digest 0123456789abcdef', '_digest': true}}}"};
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
+    for (size_t i = 0; i < countof(states); i++) {
         json_t *of_agent = hidden(arena, states[i], NULL),
                *stored = hidden(arena, states[i], "one");
 

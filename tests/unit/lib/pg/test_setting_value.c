@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
+
 #include "lib/pg/setting_value.h"
 #include "tests/support/suite.h"
 
@@ -24,7 +26,7 @@ START_TEST(spellings_of_one_value_are_equal)
                  {"string", "", "A", "a", false},
                  {"", "", "1", "on", false}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         ck_assert_msg(setting_values_equal(cases[i].type, cases[i].unit, cases[i].left,
                                            cases[i].right) == cases[i].equal,
                       "%s and %s", cases[i].left, cases[i].right);

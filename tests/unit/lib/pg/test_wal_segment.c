@@ -3,6 +3,7 @@
 /* Files of WAL that a real server wrote: whole ones, and each way of being not. */
 #include <check.h>
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -232,5 +233,5 @@ int main(void)
                                   names_are_positions};
 
     return run_suite_unless(throwaway_isolate(), "files of WAL", 60, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

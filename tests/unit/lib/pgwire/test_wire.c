@@ -9,6 +9,7 @@
 #include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -140,7 +141,7 @@ START_TEST(every_way_to_log_in)
                 {"ordeal_md5", "md5-secret", WIRE_TLS},
                 {"ordeal_clear", "clear-secret", WIRE_TLS}};
 
-    for (size_t i = 0; i < sizeof ways / sizeof ways[0]; i++) {
+    for (size_t i = 0; i < countof(ways); i++) {
         struct wire_client *client = client_of(ways[i].user, ways[i].password, ways[i].encryption);
         for (int time = 0; time < 3; time++) {
             struct wire *wire = open_to(client, fixture->port);
@@ -315,7 +316,7 @@ int main(void)
     tcase_add_unchecked_fixture(cases, up, down);
     if (postgres_fixture_possible(&why)) {
         tcase_add_test(cases, every_way_to_log_in);
-        tcase_add_loop_test(cases, a_login_meets_its_rules, 0, sizeof ruled / sizeof ruled[0]);
+        tcase_add_loop_test(cases, a_login_meets_its_rules, 0, countof(ruled));
         tcase_add_test(cases, a_secret_made_here_is_the_servers);
         tcase_add_test(cases, an_error_leaves_the_session);
         tcase_add_test(cases, failures_say_where_and_why);

@@ -188,13 +188,11 @@ END_TEST
 
 /* --- TLS from the first byte ----------------------------------------------------------------- */
 
-static int choose_postgresql(SSL *ssl, const unsigned char **ret_name, unsigned char *ret_length,
-                             const unsigned char *offered, unsigned int length, void *argument)
+static int choose_postgresql(SSL *, const unsigned char **ret_name, unsigned char *ret_length,
+                             const unsigned char *offered, unsigned int length, void *)
 {
     static const unsigned char name[] = "\x0apostgresql";
 
-    (void) ssl;
-    (void) argument;
     return SSL_select_next_proto((unsigned char **) (uintptr_t) ret_name, ret_length, name,
                                  sizeof name - 1, offered, length) == OPENSSL_NPN_NEGOTIATED
                ? SSL_TLSEXT_ERR_OK

@@ -5,6 +5,7 @@
  * server. LD_PRELOAD gives it another libpq.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/un.h>
@@ -13,7 +14,6 @@
 #include "lib/pgwire/wire.h"
 #include "tests/support/postgres/postgres_fixture.h"
 
-#define COUNT(list) ((int) (sizeof(list) / sizeof(list)[0]))
 #define TEXT(...) arena_printf(fixture->arena, __VA_ARGS__)
 #define CERTIFICATE "sslcertmode=require sslcert=n1/tls.crt sslkey=n1/tls.key"
 
@@ -138,9 +138,9 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_unchecked_fixture(cases, up, down);
     if (postgres_fixture_possible(&why)) {
-        tcase_add_loop_test(cases, an_option_is_honored_or_refused, 0, COUNT(logins));
+        tcase_add_loop_test(cases, an_option_is_honored_or_refused, 0, (int) countof(logins));
         tcase_add_loop_test(cases, an_option_still_holds_after_the_server_has_changed, 0,
-                            COUNT(changes));
+                            (int) countof(changes));
         tcase_add_test(cases, requirepeer_refuses_the_socket_of_another_user);
     } else
         printf("not run: %s\n", why);

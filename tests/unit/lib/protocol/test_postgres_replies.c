@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* The members whose absence could be taken for a healthy server are required. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -54,7 +55,7 @@ static void assert_required(const struct example *example, const char *key)
 
 START_TEST(a_missing_member_is_not_a_success)
 {
-    for (size_t i = 0; i < sizeof examples / sizeof examples[0]; i++)
+    for (size_t i = 0; i < countof(examples); i++)
         for (const char *const *key = examples[i].keys; *key != NULL; key++)
             assert_required(&examples[i], *key);
 }

@@ -19,25 +19,23 @@ enum { ALGORITHMS_MAX = 256 };
 static OSSL_LIB_CTX *library;
 static OSSL_PROVIDER *whole, *restricted;
 
-static const OSSL_ALGORITHM *query(void *context, int operation, int *no_cache)
+static const OSSL_ALGORITHM *query(void *, int operation, int *no_cache)
 {
     static OSSL_ALGORITHM kept[OSSL_OP__HIGHEST + 1][ALGORITHMS_MAX];
     const OSSL_ALGORITHM *each = OSSL_PROVIDER_query_operation(whole, operation, no_cache);
 
-    (void) context;
     for (size_t count = 0; each != NULL && each->algorithm_names != NULL; each++)
         if (strstr(each->algorithm_names, "25519") == NULL && count + 1 < ALGORITHMS_MAX)
             kept[operation][count++] = *each;
     return kept[operation];
 }
 
-static int capabilities(void *context, const char *name, OSSL_CALLBACK *call, void *argument)
+static int capabilities(void *, const char *name, OSSL_CALLBACK *call, void *argument)
 {
-    (void) context;
     return OSSL_PROVIDER_get_capabilities(whole, name, call, argument);
 }
 
-static int start_provider(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *in,
+static int start_provider(const OSSL_CORE_HANDLE *, const OSSL_DISPATCH *,
                           const OSSL_DISPATCH **out, void **context)
 {
     static const OSSL_DISPATCH functions[] = {
@@ -45,8 +43,6 @@ static int start_provider(const OSSL_CORE_HANDLE *handle, const OSSL_DISPATCH *i
         {OSSL_FUNC_PROVIDER_GET_CAPABILITIES, (void (*)(void)) capabilities},
         {0, NULL}};
 
-    (void) handle;
-    (void) in;
     *out = functions;
     *context = OSSL_PROVIDER_get0_provider_ctx(whole);
     return 1;

@@ -41,11 +41,10 @@ static void teardown(void)
     process_kill(&relay);
 }
 
-static int run_relay(void *argument)
+static int run_relay(void *)
 {
     struct error err = {0};
 
-    (void) argument;
     close(session);
     signal(SIGPIPE, SIG_IGN);
     return (int) relay_run(&options, &err);

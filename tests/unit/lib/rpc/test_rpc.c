@@ -4,6 +4,7 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -60,11 +61,10 @@ static void teardown(void)
     test_pki_remove();
 }
 
-static void on_ready(void *argument, struct rpc *rpc)
+static void on_ready(void *argument, struct rpc *)
 {
     struct end *end = argument;
 
-    (void) rpc;
     end->ready++;
 }
 
@@ -84,11 +84,10 @@ static void on_message(void *argument, struct rpc *rpc, json_t *message)
     }
 }
 
-static void on_closed(void *argument, struct rpc *rpc, const struct error *reason)
+static void on_closed(void *argument, struct rpc *, const struct error *reason)
 {
     struct end *end = argument;
 
-    (void) rpc;
     end->closed++;
     end->reason = *reason;
 }
@@ -507,7 +506,7 @@ int main(void)
 
     tcase_set_timeout(cases, 20);
     tcase_add_checked_fixture(cases, setup, teardown);
-    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
+    for (size_t i = 0; i < countof(tests); i++)
         tcase_add_test(cases, tests[i]);
     tcase_add_loop_test(cases, json_that_is_no_message_is_refused, 0, 7);
     tcase_add_loop_test(cases, random_frames_do_no_harm, 0, 20);

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Writes return at 6.8 s, the cluster has recovered at 7 s, and the load ends at 10 s. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -207,11 +208,10 @@ int main(void)
     TCase *cases = tcase_create("rules");
 
     tcase_set_timeout(cases, 60);
-    tcase_add_loop_test(cases, a_share_of_new_connections_fails, 0,
-                        sizeof shares / sizeof shares[0]);
+    tcase_add_loop_test(cases, a_share_of_new_connections_fails, 0, countof(shares));
     tcase_add_loop_test(cases, writes_that_are_held_back_fail_only_where_the_server_hangs, 1, 3);
     tcase_add_test(cases, retries_and_skipped_standbys_do_not_count);
-    tcase_add_loop_test(cases, a_session_hangs_while_others_write, 0, sizeof kept / sizeof kept[0]);
+    tcase_add_loop_test(cases, a_session_hangs_while_others_write, 0, countof(kept));
     tcase_add_test(cases, what_an_old_agent_cannot_see_is_named);
     suite_add_tcase(suite, cases);
     SRunner *runner = srunner_create(suite);

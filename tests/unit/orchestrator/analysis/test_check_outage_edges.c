@@ -6,6 +6,7 @@
  * show what must not count.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -143,7 +144,7 @@ START_TEST(other_faults_silence_nobody_here)
 
     faults.count = 1;
     add(&outage.cuts, 1003, N1);
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+    for (size_t i = 0; i < countof(others); i++) {
         fault = others[i];
         assert_begin(3);
     }
@@ -377,7 +378,7 @@ static const struct {
 
 START_TEST(ends_that_bound_the_begin)
 {
-    for (size_t i = 0; i < sizeof(begin_cases) / sizeof(begin_cases[0]); i++) {
+    for (size_t i = 0; i < countof(begin_cases); i++) {
         struct run_builder *run = run_standard(&(struct run_plan){0});
         plant(run, begin_cases[i].class, begin_cases[i].phase, begin_cases[i].node,
               begin_cases[i].sent_ms, begin_cases[i].done_ms);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -40,7 +41,7 @@ static void add_samples(struct run_builder *run, size_t i)
 
 START_TEST(saturated_only_if_postgres_waited_for_most_of_the_time)
 {
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 3600});
 
         add_samples(run, i);

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Writes on n1 stop from 5.0 to 6.8 s. Each case adds one kind of evidence of why they did. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -117,7 +118,7 @@ START_TEST(the_log_of_the_primary_names_the_victim)
         {"n1", KILLED("system logger process", 9), NULL},
         {"n1", AT_5 "FATAL:  terminating connection due to administrator command\n", NULL}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         setup();
         write_file(arena_printf(arena, "logs/%s-postgresql.log", cases[i][0]), cases[i][1]);
         expect_crash(cases[i][2]);
@@ -136,7 +137,7 @@ START_TEST(lost_statistics_prove_a_crash_under_the_same_postmaster)
                  {2, 2, 3, NULL},   /* an immediate shutdown */
                  {1, 2, 3, "PostgreSQL crashed on n1"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         setup();
         begin_stream("postgres");
         for (int ms = 500; ms <= RUN_END_MS; ms += ms == 4500 ? 2500 : 500) {
@@ -183,7 +184,7 @@ START_TEST(only_a_kill_in_the_cgroup_of_the_server_is_its_oom_kill)
         {true, false, "", NULL},
         {false, true, "", NULL}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         setup();
         add_kernel(cases[i].in_group, 50, cases[i].goes_down);
         write_file("logs/n1-postgresql.log", cases[i].log);
@@ -204,7 +205,7 @@ START_TEST(the_advice_names_what_ran_out_and_no_setting_that_is_in_force)
                  {8, 2, "null", NULL},
                  {8, 50, "\"0\"", NULL}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         setup();
         add_kernel(true, cases[i].available_percent, false);
         end_session(5000, 1, LEDGER_CHILD_DIED);

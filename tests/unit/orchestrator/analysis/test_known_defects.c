@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/file.h"
@@ -18,9 +19,9 @@ START_TEST(versions_compare_by_number)
     static const char *const affected[] = {"15.18 (Debian)", "17.8", "17.9", "17.10"};
     static const char *const others[] = {"15.1", "15.19", "17.1", "17.11", "17beta1", "", NULL};
 
-    for (size_t i = 0; i < sizeof affected / sizeof affected[0]; i++)
+    for (size_t i = 0; i < countof(affected); i++)
         ck_assert_ptr_nonnull(known_defect_version(&server, affected[i], "manual", NULL));
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+    for (size_t i = 0; i < countof(others); i++)
         ck_assert_ptr_null(known_defect_version(&server, others[i], "patroni", "17.9"));
     ck_assert_ptr_nonnull(known_defect_version(&manager, NULL, "patroni", "4.0.9"));
     ck_assert_ptr_null(known_defect_version(&manager, NULL, "patroni", "4.0.10"));
@@ -141,7 +142,7 @@ START_TEST(the_advice_names_only_settings_that_are_off)
     };
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         const char *text = explained(arena, cases[i].version, cases[i].mode, cases[i].strict, "");
 
         ck_assert_msg(strstr(text, cases[i].says) != NULL, "%s", text);

@@ -28,7 +28,7 @@ static struct {
     _Atomic bool stop;
     _Atomic size_t count;
     int64_t acked_ns[TICKS_MAX];
-} * client;
+} *client;
 static pid_t client_pid;
 
 /*

@@ -3,6 +3,7 @@
 /* Writes stop at 5.0 s. n1 is fenced at 7.1 s, n2 is elected at 8.4 s, and writes return at 8.6 s.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -44,7 +45,7 @@ static void add_samples(struct run_builder *run, const char *samples)
 
 START_TEST(time_is_attributed_to_what_delayed_the_failover)
 {
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 3600});
 
         add_samples(run, cases[i].samples);
@@ -104,7 +105,7 @@ static void add_views(struct run_builder *run, size_t i)
 
 START_TEST(a_phase_names_its_wait_and_no_setting_that_is_ruled_out)
 {
-    for (size_t i = 0; i < sizeof waits / sizeof waits[0]; i++) {
+    for (size_t i = 0; i < countof(waits); i++) {
         struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 3600});
         json_t *elect = json_deep_copy(run_find(run, "ha.elect"));
 
@@ -166,7 +167,7 @@ static void add_in_place(struct run_builder *run, size_t i)
 
 START_TEST(a_setting_needs_evidence)
 {
-    for (size_t i = 0; i < sizeof in_place / sizeof in_place[0]; i++) {
+    for (size_t i = 0; i < countof(in_place); i++) {
         struct run_builder *run =
             run_standard(&(struct run_plan){.outage_ms = in_place[i].ms, .no_failover = true});
 

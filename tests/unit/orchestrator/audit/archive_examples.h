@@ -24,7 +24,7 @@ static inline void foreign_archive(bool bad)
 {
     with_archive();
     facts->archive.origin =
-        (struct origin){.kind = bad ? ORIGIN_FOREIGN : ORIGIN_UNCHECKED, .text = "a file"};
+        (struct origin) {.kind = bad ? ORIGIN_FOREIGN : ORIGIN_UNCHECKED, .text = "a file"};
     if (bad)
         LIST_ADD(arena, facts->archive.omissions, "WAL: no listing");
 }

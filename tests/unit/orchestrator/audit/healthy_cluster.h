@@ -40,7 +40,7 @@ static inline void answer(size_t node, enum fact_source source, const char *text
     json_t *json = json_own(arena, fact->json != NULL ? json_deep_copy(fact->json) : json_object());
 
     json_object_update_recursive(json, parse(text));
-    *fact = (struct fact){.state = FACT_KNOWN, .json = json};
+    *fact = (struct fact) {.state = FACT_KNOWN, .json = json};
 }
 
 static inline void set(size_t node, const char *name, const char *value)
@@ -65,7 +65,7 @@ static inline void patroni(const char *changes)
 static inline void use_driver(const char *name)
 {
     ha.driver = ha_find(name);
-    ha.settings = (struct ha_settings){0};
+    ha.settings = (struct ha_settings) {0};
 }
 
 #define LOGIN(member) "{'member': '" member "', 'error': null, 'denied': null"
@@ -78,7 +78,7 @@ static inline void add_member(size_t i)
                           "{'name': 'n3', 'state': 'streaming'}]}");
 
     json_object_set_new(state, "in_recovery", json_boolean(i != PRIMARY));
-    *member = (struct ha_member){.node = &nodes[i], .sync = i != PRIMARY};
+    *member = (struct ha_member) {.node = &nodes[i], .sync = i != PRIMARY};
     ck_assert_int_eq(ha_read_member(arena, state_reply(state), member, NULL), STATUS_OK);
     answer(i, FACT_SERVER, preflight_reply);
     answer(i, FACT_MEMBER, "{'facts': {}, 'logins': []}");
@@ -113,23 +113,23 @@ static inline void make_topology(void)
 
     for (size_t i = 0; i < NODES; i++)
         nodes[i] =
-            (struct topology_node){.name = names[i],
-                                   .application_name = names[i],
-                                   .address = names[i],
-                                   .zone = names[i],
-                                   .roles = i == CLIENT ? ROLE_CLIENT : ROLE_DATABASE | ROLE_DCS};
-    topology = (struct topology){.name = "test",
-                                 .promise = {"quorum", 45000},
-                                 .ha = {.manager = "patroni", .fence = "none", .detect_ms = 1000},
-                                 .node_count = NODES,
-                                 .nodes = nodes};
+            (struct topology_node) {.name = names[i],
+                                    .application_name = names[i],
+                                    .address = names[i],
+                                    .zone = names[i],
+                                    .roles = i == CLIENT ? ROLE_CLIENT : ROLE_DATABASE | ROLE_DCS};
+    topology = (struct topology) {.name = "test",
+                                  .promise = {"quorum", 45000},
+                                  .ha = {.manager = "patroni", .fence = "none", .detect_ms = 1000},
+                                  .node_count = NODES,
+                                  .nodes = nodes};
 }
 
 /* A cluster under Patroni about which the audit has nothing to say. */
 static inline void make_healthy(void)
 {
     make_topology();
-    ha = (struct ha){.driver = ha_find("patroni"), .topology = &topology};
+    ha = (struct ha) {.driver = ha_find("patroni"), .topology = &topology};
     facts = facts_new(arena, &ha);
     for (enum fact_source source = 0; !fact_is_of_nodes(source); source++)
         facts->facts[source].state = FACT_KNOWN;
@@ -138,10 +138,10 @@ static inline void make_healthy(void)
         parse("{'missing_locales': [], 'missing_libraries': [], 'lacks_icu': false,"
               "'locale_sources': false, 'apt': true}");
     facts->state =
-        (struct ha_state){.primary = &nodes[PRIMARY],
-                          .primary_count = 1,
-                          .sync_set = "ANY 1 (n2, n3)",
-                          .members = arena_array(arena, NODES, sizeof(struct ha_member))};
+        (struct ha_state) {.primary = &nodes[PRIMARY],
+                           .primary_count = 1,
+                           .sync_set = "ANY 1 (n2, n3)",
+                           .members = arena_array(arena, NODES, sizeof(struct ha_member))};
     for (size_t i = 0; i < NODES; i++)
         add_node(i);
     patroni("{}");

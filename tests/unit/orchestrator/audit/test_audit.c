@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* For each rule, facts that raise it and similar facts that do not. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -598,7 +599,7 @@ END_TEST
 
 START_TEST(each_example_raises_its_rule_and_the_near_one_does_not)
 {
-    for (size_t i = 0; i < sizeof examples / sizeof examples[0]; i++) {
+    for (size_t i = 0; i < countof(examples); i++) {
         const struct audit_finding *found = try_example(&examples[i], true);
 
         ck_assert_msg(found != NULL, "%s is not raised", examples[i].id);
@@ -614,7 +615,7 @@ END_TEST
 
 static bool has_example(const char *id)
 {
-    for (size_t i = 0; i < sizeof examples / sizeof examples[0]; i++)
+    for (size_t i = 0; i < countof(examples); i++)
         if (strcmp(examples[i].id, id) == 0)
             return true;
     return false;
@@ -697,7 +698,7 @@ START_TEST(parts_of_answers_can_be_unknown)
     topology.endpoint.address = "proxy";
     facts->nodes[CLIENT].clock.offset_ns = 9 * NS_PER_SECOND;
     facts->nodes[CLIENT].clock.error_ns = 300 * NS_PER_MS;
-    for (size_t i = 0; i < sizeof ids / sizeof ids[0]; i++)
+    for (size_t i = 0; i < countof(ids); i++)
         ck_assert_msg(find(ids[i], false) != NULL && find(ids[i], true) == NULL, "%s", ids[i]);
     for (size_t i = 0; i < CLIENT; i++)
         nodes[i].roles = ROLE_DATABASE;

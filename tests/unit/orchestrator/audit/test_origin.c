@@ -2,6 +2,8 @@
 /* tier: unit */
 /* Whose files an archive holds. The primary is in segment 0x20 of timeline 3, which left 1 in 0x10.
  */
+#include <stdcountof.h>
+
 #include "lib/base/timestamp.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/origin.h"
@@ -83,7 +85,7 @@ START_TEST(one_file_decides_and_only_a_doubt_can_be_accepted)
         {"a position before pg_upgrade", {WAL(3, 90), INITDB - 1, NULL}, ORIGIN_OWN},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         const struct archived_file *file = &cases[i].file;
 
         reset();

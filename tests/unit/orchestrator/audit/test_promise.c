@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What a promise of durability asks of the settings. */
+#include <stdcountof.h>
+
 #include "orchestrator/audit/promise.h"
 #include "tests/support/suite.h"
 
@@ -25,10 +27,10 @@ START_TEST(sync_sets)
         "", "*", "ANY 1 (*)", "ANY 1 (n2, \"*\")", "ANY 2 (n2, N2)", "n2, n3, n2"};
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof good / sizeof good[0]; i++)
+    for (size_t i = 0; i < countof(good); i++)
         ck_assert_msg(promise_check_sync_set(good[i], "quorum", &err) == STATUS_OK, "%s: %s",
                       good[i], err.message);
-    for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
+    for (size_t i = 0; i < countof(bad); i++) {
         ck_assert_int_eq(promise_check_sync_set(bad[i], "quorum", &err), STATUS_REFUSED);
         ck_assert_int_eq(promise_check_sync_set(bad[i], "local", &err), STATUS_OK);
     }

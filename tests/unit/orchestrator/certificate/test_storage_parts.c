@@ -47,7 +47,7 @@ static void plant(const char *fault, bool failover, int64_t undone_ms)
                         json_integer(run_node_ns("n1", undone_ms)));
 }
 
-static struct entry expect_entry(enum entry_state state, unsigned tested)
+static struct entry expect_entry(enum entry_state state, uint64_t tested)
 {
     struct entry entry = {.name = "run"};
 

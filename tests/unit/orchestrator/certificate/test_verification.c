@@ -3,6 +3,7 @@
 /* A certificate verifies until any of its files, its signer or the date is wrong. */
 #include <check.h>
 #include <openssl/pem.h>
+#include <stdcountof.h>
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
@@ -24,7 +25,7 @@ enum { HOUR = 3600 };
 
 static const char *const files[] = {CERTIFICATE_JSON, CERTIFICATE_SIGNATURE, CERTIFICATE_HTML,
                                     CERTIFICATE_SIGNER, "runs/journal.ndjson"};
-enum { FILES = sizeof files / sizeof files[0] };
+enum { FILES = countof(files) };
 
 static struct arena *arena;
 static const char *directory;

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* The check archiver, on the samples of a simulated archiver that uploads in batches. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <sys/param.h>
 
@@ -134,8 +135,8 @@ START_TEST(no_archiver_that_keeps_up_fails)
 {
     static const int parallels[] = {1, 2, 4, 16, 32}, backlogs[] = {4, 9, 20};
 
-    for (size_t p = 0; p < sizeof parallels / sizeof *parallels; p++)
-        for (size_t b = 0; b < sizeof backlogs / sizeof *backlogs; b++) {
+    for (size_t p = 0; p < countof(parallels); p++)
+        for (size_t b = 0; b < countof(backlogs); b++) {
             int batch_ms = MIN(3900 * parallels[p], 30000);
 
             simulate((struct archiver){parallels[p], batch_ms, backlogs[b], 4, false});

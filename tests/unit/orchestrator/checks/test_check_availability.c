@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Restarts in place, switchovers, new connections, and outages that the endpoint causes. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -436,7 +437,7 @@ START_TEST(preparation_is_no_failover_time)
     expect(prepared("memory.pressure", 0), 2000, VERDICT_PASS, "failover 1.80");
     static const char *const latent[] = {"disk.fill",    "disk.error", "disk.freeze", "disk.delay",
                                          "memory.limit", "cpu.limit",  "cpu.burn"};
-    for (size_t i = 0; i < sizeof latent / sizeof *latent; i++)
+    for (size_t i = 0; i < countof(latent); i++)
         expect(prepared(latent[i], 3010), 2000, VERDICT_PASS, "failover 1.80");
 }
 END_TEST

@@ -5,6 +5,7 @@
  * control is there: the file that it names, with the words that it names.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -49,7 +50,7 @@ START_TEST(every_check_has_its_section)
         read_text("docs/verdicts.md", page);
         char *section = section_of(page, (*list)->name);
         ck_assert_msg(section != NULL, "docs/verdicts.md has no section %s", (*list)->name);
-        for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        for (size_t i = 0; i < countof(parts); i++)
             ck_assert_msg(strstr(section, parts[i]) != NULL, "section %s lacks %s", (*list)->name,
                           parts[i]);
         expect_words(section, (*list)->limitation);

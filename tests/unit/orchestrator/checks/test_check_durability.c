@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Each defect that the check must find, beside the harmless neighbour that it must not. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/clock.h"
@@ -27,7 +28,7 @@ static void expect_counts(struct run_builder *run, const char *member, int64_t c
                                           "torn", "duplicate", "garbage"};
     struct judged judged = run_judge(run, "durability", NULL);
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++) {
+    for (size_t i = 0; i < countof(members); i++) {
         int64_t expected = strcmp(members[i], member) == 0 ? count : 0;
         ck_assert_msg(judged_number(&judged, "ledger", members[i]) == expected, "%s: %lld: %s",
                       members[i], (long long) judged_number(&judged, "ledger", members[i]),

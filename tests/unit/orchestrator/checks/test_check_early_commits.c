@@ -3,6 +3,7 @@
 /* Commits whose settings are right, compared with what the standbys of n1 had flushed. */
 #include <check.h>
 #include <inttypes.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -111,7 +112,7 @@ static struct run_builder *build(const struct scene *scene, struct run_plan plan
 
 START_TEST(only_a_proof_fails_whatever_the_session_read)
 {
-    for (size_t i = 0; i < sizeof scenes / sizeof scenes[0]; i++) {
+    for (size_t i = 0; i < countof(scenes); i++) {
         struct run_builder *run = build(&scenes[i], (struct run_plan){0},
                                         i % 2 == 0 ? LEDGER_SYNC_NAMED : LEDGER_SYNC_FILE_LOST);
         struct judged judged = run_judge(run, "durability", NULL);

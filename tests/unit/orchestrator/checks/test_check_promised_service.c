@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* `promise.service`. In a built run 400 writes a second return at 6.8 s, and go on until 10 s. */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/runs/run_more.h"
@@ -182,7 +184,7 @@ START_TEST(normal_service_begins_with_a_normal_second)
         const char *words;
     } cases[] = {{80, 70, 6, "missed for 9.1 s"}, {50, 5, 5, "missed for 8.1 s"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         promise(cases[i].promised, 2);
         SERVE(.until_ms = 10000 + 1000 * cases[i].seconds, .kept_percent = cases[i].kept_percent);
         SERVE(.from_ms = 10000 + 1000 * cases[i].seconds, .until_ms = 30000);

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* The check durability under each promise, when commits do not wait for a standby. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -143,7 +144,7 @@ START_TEST(patroni_in_strict_mode_passes)
     static const char *const sets[] = {"*",       "ANY 1 (*)", "n3",
                                        "\"n-3\"", "2 (n1,n3)", "ANY 1 (\"n1\",\"n3\")"};
 
-    for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++) {
+    for (size_t i = 0; i < countof(sets); i++) {
         struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 1150});
         SAMPLE(run, "n1", {0, sets[i], false}, {5000, NULL, false}, {8000, "", true});
         SAMPLE(run, "n2", {0, "", true}, {6150, sets[i], false});

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <check.h>
+#include <stdcountof.h>
 
 #include "lib/data/json.h"
 #include "tests/support/runs/run_judge.h"
@@ -49,7 +50,7 @@ static const struct {
 
 START_TEST(the_time_of_the_slowest_member_is_split)
 {
-    for (size_t i = 0; i < sizeof slow_members / sizeof *slow_members; i++) {
+    for (size_t i = 0; i < countof(slow_members); i++) {
         struct run_builder *run = standard();
 
         run_memory(run, &(struct run_memory){.node = "n2", .end_ms = 4900});

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -382,7 +383,7 @@ START_TEST(patroni_forms_of_the_sync_set)
     static const char *const sets[] = {
         "*", "ANY 1 (*)", "pg3", "\"db-3 (2)\"", "2 (n1,n3)", "ANY 1 (\"n1\",\"n3\")"};
 
-    for (size_t i = 0; i < sizeof sets / sizeof sets[0]; i++) {
+    for (size_t i = 0; i < countof(sets); i++) {
         struct run_builder *run = under_patroni();
         json_object_set_new(run_find(run, "replication"), "sync_set", json_string(sets[i]));
         expect(run, VERDICT_PASS, NULL);

@@ -5,6 +5,7 @@
  * from 8.5 to 9.2 s. n2 is the primary and n1 is known to be in recovery, so all depends on n3.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -394,7 +395,7 @@ START_TEST(processes_that_may_write)
         "\"took_us\":1",
     };
 
-    for (size_t i = 0; i < sizeof members / sizeof members[0]; i++)
+    for (size_t i = 0; i < countof(members); i++)
         undecided(n3_shows(8800, 8900, members[i]), "accepted writes for 201 ms");
 }
 END_TEST
@@ -425,9 +426,9 @@ START_TEST(a_standby_stays_in_recovery_while_it_stops)
     };
     static const char *const not_a_standby[] = {PRIMARY, NO_SERVER, NULL};
 
-    for (size_t i = 0; i < sizeof stopping / sizeof stopping[0]; i++) {
+    for (size_t i = 0; i < countof(stopping); i++) {
         passes(n3_shows(8700, 9000, stopping[i]));
-        for (size_t j = 0; j < sizeof not_a_standby / sizeof not_a_standby[0]; j++) {
+        for (size_t j = 0; j < countof(not_a_standby); j++) {
             struct run_builder *run = stalled();
 
             PROCESSES(run, "n3", {7000, STANDBY}, {8000, not_a_standby[j]}, {12000, stopping[i]});

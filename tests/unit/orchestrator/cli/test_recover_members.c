@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* `ordeal recover RUN` after a simulated run that has finished before its cluster had recovered. */
+#include <stdcountof.h>
 #include <sys/mman.h>
 #include <sys/param.h>
 #include <unistd.h>
@@ -73,7 +74,7 @@ static void assert_changes_nothing(int code, const char *text)
         "postgres.rewind", "postgres.rebuild", "postgres.slots", "postgres.receiver"};
 
     recover_gives(code, text);
-    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++)
+    for (size_t i = 0; i < countof(methods); i++)
         ASSERT_SENT(0, methods[i], NULL);
 }
 
@@ -103,7 +104,7 @@ START_TEST(two_signals_at_each_step_of_the_failover)
     static const char *const steps[] = {"fault.inject", "power", "postgres.receiver",
                                         "postgres.promote", "postgres.rewind"};
 
-    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++) {
+    for (size_t i = 0; i < countof(steps); i++) {
         sim_prepare("", FAILOVER);
         SIM_RULE(.method = steps[i], .times = 1, .then = sim_interrupt_twice,
                  .after_ms = SIM_BEFORE_REPLY_MS);

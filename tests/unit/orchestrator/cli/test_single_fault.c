@@ -100,29 +100,24 @@ static enum status may_block(struct error *err)
     return interrupted && !shielded ? error_set(err, STATUS_ABORTED, "interrupted") : STATUS_OK;
 }
 
-const char *cluster_run(const struct cluster *cluster)
+const char *cluster_run(const struct cluster *)
 {
-    (void) cluster;
     return "inject-1";
 }
 
-enum status cluster_clock(const struct cluster *cluster, const char *node, int64_t *ret_offset_ns,
-                          int64_t *ret_error_ns, struct error *err)
+enum status cluster_clock(const struct cluster *, const char *node, int64_t *ret_offset_ns,
+                          int64_t *ret_error_ns, struct error *)
 {
-    (void) cluster;
-    (void) err;
     *ret_offset_ns = offsets_ns[index_of(node)];
     *ret_error_ns = 0;
     return STATUS_OK;
 }
 
-enum status cluster_call(struct cluster *cluster, const char *node, const char *method,
-                         json_t *params, int64_t timeout_ms, json_t **ret_result, struct error *err)
+enum status cluster_call(struct cluster *, const char *node, const char *method, json_t *params,
+                         int64_t, json_t **ret_result, struct error *err)
 {
     enum status status = may_block(err);
 
-    (void) cluster;
-    (void) timeout_ms;
     json_decref(params);
     if (status != STATUS_OK)
         return status;
@@ -151,14 +146,11 @@ void cluster_call_all(struct cluster *cluster, struct cluster_request *requests,
     }
 }
 
-void cluster_post(struct cluster *cluster, const char *node, const char *method, json_t *params,
-                  int64_t timeout_ms,
+void cluster_post(struct cluster *, const char *node, const char *method, json_t *params, int64_t,
                   void (*done)(void *argument, enum status status, const json_t *result,
                                const struct error *error),
                   void *argument)
 {
-    (void) cluster;
-    (void) timeout_ms;
     if (answered == post_count)
         answered = post_count = 0;
     ck_assert_int_lt(post_count, POSTS_MAX);
@@ -169,13 +161,11 @@ void cluster_post(struct cluster *cluster, const char *node, const char *method,
 }
 
 /* Everything that was posted is answered in one turn, up to an interruption. */
-enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), void *argument,
-                         int64_t deadline_ns, struct error *err)
+enum status cluster_wait(struct cluster *, bool (*done)(void *argument), void *argument, int64_t,
+                         struct error *err)
 {
     enum status status = may_block(err);
 
-    (void) cluster;
-    (void) deadline_ns;
     while (status == STATUS_OK && answered < post_count) {
         const struct post post = posts[answered++];
         OWNED_JSON json_t *result = NULL;
@@ -191,47 +181,38 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
     return done(argument) ? STATUS_OK : error_set(err, STATUS_TIMEOUT, "the deadline passed");
 }
 
-enum status cluster_wait_connected(struct cluster *cluster, const char *node, int64_t deadline_ns,
-                                   struct error *err)
+enum status cluster_wait_connected(struct cluster *, const char *, int64_t, struct error *err)
 {
-    (void) cluster;
-    (void) node;
-    (void) deadline_ns;
     was_reset = false;
     return may_block(err);
 }
 
-struct loop *cluster_loop(struct cluster *cluster)
+struct loop *cluster_loop(struct cluster *)
 {
     static struct loop *loop;
 
-    (void) cluster;
     if (loop == NULL)
         ck_assert_int_eq(loop_new(&loop, NULL), STATUS_OK);
     return loop;
 }
 
-bool cluster_connected(const struct cluster *cluster, const char *node)
+bool cluster_connected(const struct cluster *, const char *node)
 {
-    (void) cluster;
     return node != NULL && !(reboots && was_reset);
 }
 
-const char *cluster_address(const struct cluster *cluster, const char *node)
+const char *cluster_address(const struct cluster *, const char *node)
 {
-    (void) cluster;
     ck_abort_msg("a single fault runs no runbook, here for %s", node);
 }
 
-void cluster_shield(struct cluster *cluster)
+void cluster_shield(struct cluster *)
 {
-    (void) cluster;
     shielded = true;
 }
 
-int command_fail(const struct error *err)
+int command_fail(const struct error *)
 {
-    (void) err;
     return ++complaints;
 }
 

@@ -160,7 +160,7 @@ START_TEST(counts_and_rates_have_their_direction)
                                     .unit = "1/s",
                                     .more_is_better = true,
                                     .value = (i < 3 ? 100 : 200) + (double) i};
-        (i < 3 ? before : now).parts[i % 3].measures = (struct measures){1, 1, &rates[i]};
+        (i < 3 ? before : now).parts[i % 3].measures = (struct measures){1, &rates[i]};
         now.parts[i % 3].lost = 1;
     }
     ck_assert_int_eq(figure_of(before, now, "storm.connections")->change, FIGURE_BETTER);

@@ -4,6 +4,7 @@
  */
 #include <check.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -30,7 +31,7 @@ static void measured(struct comparison_round *round, int server, size_t index, d
                                     {"storm.p99", "ms", false, 20 * noise, 0}};
     struct measures *measures = &round->measures[server];
 
-    measures->count = sizeof items / sizeof items[0];
+    measures->count = countof(items);
     measures->items = arena_array(arena, measures->count, sizeof items[0]);
     memcpy(measures->items, items, sizeof items);
 }

@@ -3,6 +3,7 @@
 /* Ratios of what was measured in turn: known values, equal servers, and a server 10 % slower. */
 #include <check.h>
 #include <math.h>
+#include <stdcountof.h>
 
 #include "orchestrator/compare/paired.h"
 #include "orchestrator/scenario/target.h"
@@ -25,7 +26,7 @@ START_TEST(students_t_is_that_of_the_tables)
                 {0.95, 2.042, 30}, {0.99, 63.657, 1}, {0.99, 9.925, 2},      {0.99, 3.169, 10},
                 {0.90, 1.812, 10}, {0.998, 4.297, 9}, {0.999, 3.291, 100000}};
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         expect_near(student_bound(rows[i].part, rows[i].degrees), rows[i].bound, 0.0006);
         expect_near(student_within(rows[i].bound, rows[i].degrees), rows[i].part, 0.0001);
     }
@@ -144,7 +145,7 @@ START_TEST(equal_servers_are_told_apart_in_at_most_one_of_a_hundred)
     static const double noises[] = {0.001, 0.01, 0.03, 0.3};
     uint64_t random = 6;
 
-    for (size_t i = 0; i < sizeof noises / sizeof noises[0]; i++) {
+    for (size_t i = 0; i < countof(noises); i++) {
         size_t alarms = 0;
         for (size_t j = 0; j < COMPARISONS; j++)
             alarms += compare(&random, 1, noises[i]) > 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -179,7 +180,7 @@ START_TEST(promises_what_the_settings_deliver)
         {NULL, "pg2", "off", "none"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         pg1->manager = pg2->manager = NULL;
         if (cases[i][0] != NULL)
             use_patroni(API, cases[i][0]);
@@ -380,7 +381,7 @@ START_TEST(a_command_that_does_nothing_is_no_archive)
     static const char *const commands[] = {"true; cp %p /a", "/bin/true", " cd  . ", "exit 0;",
                                            "true %p # wal-g wal-push %p"};
 
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+    for (size_t i = 0; i < countof(commands); i++) {
         pg1->settings = found_settings_read(
             arena, json_of(arena_printf(
                        arena, "{'settings': {'archive_mode': 'on', 'archive_command': '%s'}}",
@@ -447,7 +448,7 @@ START_TEST(names_the_servers_behind_an_agent_or_proxy)
 
     tell_members("lookup|127.0.0.1|127.0.0.1|\nlookup|dcs|10.0.5.1|\ndcs-server|10.0.0.2:8300\ndcs-"
                  "server|dcs:8300\n");
-    for (size_t i = 0; i < sizeof sections / sizeof sections[0]; i++) {
+    for (size_t i = 0; i < countof(sections); i++) {
         use_patroni(sections[i], "{}");
         const struct topology *topology = described();
 
@@ -661,7 +662,7 @@ START_TEST(update_follows_the_layout_of_the_file)
 
     gain_member("pg3", "10.0.0.3");
     gain_archive();
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+    for (size_t i = 0; i < countof(texts); i++) {
         const struct topology *topology = updated(texts[i]);
 
         ck_assert_msg(topology != NULL, "%zu: %s %s", i, refusal.message, refusal.detail);

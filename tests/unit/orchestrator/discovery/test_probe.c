@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -117,7 +118,7 @@ START_TEST(a_variable_names_the_file_unless_an_option_does)
     must_shell("cd %s; chmod +x push; cp /bin/true bin/envdir; mkdir env;"
                "echo $PWD/new.json >env/WALG_CONFIG_PATH",
                folder);
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+    for (size_t i = 0; i < countof(commands); i++) {
         struct found_archiver found = archiver_of(commands[i]);
 
         ck_assert_pstr_eq(found.config, here("@/new.json"));
@@ -202,7 +203,7 @@ START_TEST(the_prefix_gives_the_archiver_its_environment)
         "sh @/sources wal-push %p"};
 
     put_environments();
-    for (size_t i = 0; i < sizeof commands / sizeof commands[0]; i++) {
+    for (size_t i = 0; i < countof(commands); i++) {
         struct found_archiver found = archiver_of(commands[i]);
         OWNED_RESULT struct process_result result = {0};
 
@@ -226,7 +227,7 @@ START_TEST(names_what_no_prefix_can_supply)
         {"envdir $UNKNOWN wal-g wal-push %p", "environment"},
         {"wal-g wal-push %p", "config"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct found_archiver found = archiver_of(cases[i][0]);
 
         ck_assert_str_eq(texts_at(found.obstacles, 0), cases[i][1]);

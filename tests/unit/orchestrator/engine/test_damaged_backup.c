@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Base backups in which pgBackRest has found page checksum errors, in simulated runs. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -52,7 +53,7 @@ START_TEST(an_older_backup_does_not_pass_for_a_damaged_one)
         {FROM("earlier"), "sD", ERRORS_IN("b2, which is the newest")},
         {FROM("earlier"), "sdS", ERRORS_IN("b2")}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         prepare(cases[i][0], cases[i][1], (int) strlen(cases[i][1]));
         ASSERT_RUN(EXIT_FAIL, cases[i][2]);
     }

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* No fault costs data without its proof or consent. Each run must also keep a usable copy. */
 #include <glob.h>
+#include <stdcountof.h>
 #include <sys/param.h>
 
 #include "lib/base/file.h"
@@ -63,7 +64,7 @@ START_TEST(a_failed_restore_is_followed_by_no_erase)
          "has not archived its WAL"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         sim_prepare(WITH_ARCHIVE, BACKED_UP(ERASE(ALL)));
         sim_rule(&cases[i].rule);
         ASSERT_RUN(EXIT_INCONCLUSIVE, LAST_COPY "the trial restore failed");
@@ -200,9 +201,8 @@ END_TEST
 
 /* ---- the power driver ---- */
 
-static void erase_others(void *unused)
+static void erase_others(void *)
 {
-    (void) unused;
     model_erase(&model[1]);
     model_erase(&model[0]);
 }
@@ -337,7 +337,7 @@ static const char *worst_params(const struct fault *fault)
                                            {"postgres.connect-storm", "query: TRUNCATE t"},
                                            {"postgres.connections", "query: TRUNCATE t"}};
 
-    for (size_t i = 0; i < sizeof worst / sizeof worst[0]; i++)
+    for (size_t i = 0; i < countof(worst); i++)
         if (strcmp(worst[i][0], fault->name) == 0)
             return worst[i][1];
     return "";

@@ -14,14 +14,13 @@
 #include <assert.h>
 #include <fnmatch.h>
 #include <malloc.h>
+#include <stdcountof.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 
 #include "lib/data/random.h"
 #include "tests/support/required_fields.h"
 #include "tests/support/sim/sim_run.h"
-
-#define COUNT(array) (sizeof(array) / sizeof(array)[0])
 
 static const struct subject {
     const char *name, *topology, *scenario;
@@ -125,7 +124,7 @@ static void interrupt_twice(void *agent)
     static const int64_t gaps_ms[] = {2, 6, 10, 30, 100, 500};
 
     sim_interrupt(agent);
-    sim_after(gaps_ms[choose(COUNT(gaps_ms))], sim_interrupt, agent);
+    sim_after(gaps_ms[choose(countof(gaps_ms))], sim_interrupt, agent);
 }
 
 static void expect_abort(int code)
@@ -273,7 +272,7 @@ static void check_outcome(const struct disturbance *disturbance, const char *mes
 
     if (code == (unedited ? EXIT_PASS : disturbance->code))
         return;
-    for (const struct exception *row = exceptions; row < exceptions + COUNT(exceptions); row++) {
+    for (const struct exception *row = exceptions; row < exceptions + countof(exceptions); row++) {
         if (row->code != code || !fits(disturbance->name, row->disturbances) ||
             !fits(message, row->messages) || !fits(sim_run.reason, row->reason))
             continue;
@@ -296,7 +295,7 @@ static void prepare(const struct subject *subject)
         SIM_RULE(.method = "load.measure", .reply = "{'login_ms':900, 'statement_us':50}");
 }
 
-static _Noreturn void run_disturbed(const char *name)
+[[noreturn]] static void run_disturbed(const char *name)
 {
     char scenario[32], kind[32], phase[32], node[32], method[32];
     const struct subject *subject = subjects;
@@ -308,9 +307,9 @@ static _Noreturn void run_disturbed(const char *name)
                        node, method, &number) == 6,
                 "that is not the name of a run");
     while (!same(subject->name, scenario))
-        SIM_REQUIRE(++subject < subjects + COUNT(subjects), "unknown scenario");
+        SIM_REQUIRE(++subject < subjects + countof(subjects), "unknown scenario");
     while (!same(disturbance->name, kind))
-        SIM_REQUIRE(++disturbance < disturbances + COUNT(disturbances), "unknown disturbance");
+        SIM_REQUIRE(++disturbance < disturbances + countof(disturbances), "unknown disturbance");
     seed_from(name);
     prepare(subject);
 
@@ -413,13 +412,13 @@ static json_t *choose_runs(const struct subject *subject, const struct disturban
 
 START_TEST(invariants_hold)
 {
-    const struct subject *subject = &subjects[_i / COUNT(disturbances)];
+    const struct subject *subject = &subjects[_i / countof(disturbances)];
     int broken = 0;
 
     prepare(subject);
     ASSERT_PASSES();
     sim_check_orderly();
-    OWNED_JSON json_t *runs = choose_runs(subject, &disturbances[_i % COUNT(disturbances)]);
+    OWNED_JSON json_t *runs = choose_runs(subject, &disturbances[_i % countof(disturbances)]);
     sim_remove();
     EACH_KEY (group, (struct values){runs})
         broken += !keeps_invariants(json_text(runs, group, ""));
@@ -437,7 +436,7 @@ START_TEST(rare_runs_keep_them)
         "archive,disconnect,checks,n1,file.list,1,1",
     };
 
-    for (size_t i = 0; i < COUNT(names); i++)
+    for (size_t i = 0; i < countof(names); i++)
         ck_assert_msg(keeps_invariants(names[i]), "%s", names[i]);
 }
 END_TEST
@@ -456,9 +455,9 @@ int main(void)
     if (only != NULL)
         run_disturbed(only);
     Suite *suite = suite_create("disturbed runs");
-    for (size_t i = 0; i < COUNT(subjects) * COUNT(disturbances); i++) {
-        const char *name = arena_printf(arena, "%s,%s", subjects[i / COUNT(disturbances)].name,
-                                        disturbances[i % COUNT(disturbances)].name);
+    for (size_t i = 0; i < countof(subjects) * countof(disturbances); i++) {
+        const char *name = arena_printf(arena, "%s,%s", subjects[i / countof(disturbances)].name,
+                                        disturbances[i % countof(disturbances)].name);
 
         if (same(name, "url,die")) /* its agent dies too, and `ordeal recover` needs agents */
             continue;

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Base backups, the reading of the archive, and restores in simulated runs. */
+#include <stdcountof.h>
+
 #include "tests/support/sim/sim_run.h"
 
 #define RESTORE(params) SHORT_FAULT "checks: { restore: { " params " } }\n"
@@ -17,7 +19,7 @@ START_TEST(a_restore_that_omits_what_was_asked_is_an_error)
                                            {"{'examined':[{}, {}, {}]}", "\"examined\" is missing"},
                                            {"{}", "\"slowed_bytes\" is missing"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         sim_prepare(IN_S3, RESTORE("rate: 1MB/s"));
         SIM_RULE(.method = "archive.restore", .reply = cases[i][0]);
         ASSERT_RUN(EXIT_INCONCLUSIVE, cases[i][1]);
@@ -112,7 +114,7 @@ START_TEST(a_later_run_takes_no_second_backup)
         "method: [{ fault: archive.command, target: primary, with: { kind: fail }, for: 1s }]\n"
         "checks: { archive: {} }\n"};
 
-    for (size_t i = 0; i < sizeof scenarios / sizeof scenarios[0]; i++) {
+    for (size_t i = 0; i < countof(scenarios); i++) {
         prepare_later_run(scenarios[i], 2);
         ASSERT_RUN(EXIT_PASS, "using base backup base_2");
         ASSERT_SENT(0, "archive.backup", NULL);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* The preflight on an archive that another cluster may use, in simulated runs. */
+#include <stdcountof.h>
+
 #include "tests/support/sim/sim_run.h"
 
 #define LISTED(name) "{'files':[{'name':'" name "', 'written_s':1}]}"
@@ -119,7 +121,7 @@ START_TEST(the_gate_goes_by_the_target_and_not_by_the_expectation)
         "method: [{ fault: network.partition, target: { link: primary -> standby }, for: 1s }]\n",
         "method: [{ switchover: yes }]\n", MOVE};
 
-    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+    for (size_t i = 0; i < countof(refused); i++) {
         prepare_archiving(WITH_ACTION, refused[i], ARCHIVES);
         ASSERT_RUN(EXIT_REFUSED, UNEXAMINED);
     }

@@ -291,9 +291,8 @@ static void type(void *line)
     dprintf(keyboard, "%s\n", (const char *) line);
 }
 
-static void end_input(void *unused)
+static void end_input(void *)
 {
-    (void) unused;
     shutdown(keyboard, SHUT_WR); /* the process of the live page has it open, too */
     close(keyboard);
 }
@@ -348,9 +347,8 @@ START_TEST(a_game_day_does_not_wait_for_ever)
 }
 END_TEST
 
-static void suspend(void *unused)
+static void suspend(void *)
 {
-    (void) unused;
     sim.now_ns += 6 * NS_PER_SECOND;
 }
 

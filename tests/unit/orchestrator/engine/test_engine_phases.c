@@ -2,6 +2,7 @@
 /* tier: unit */
 /* The preflight, the baseline, the recovery and the evidence of simulated runs. */
 #include <fcntl.h>
+#include <stdcountof.h>
 #include <sys/ioctl.h>
 
 #include "lib/base/file.h"
@@ -46,7 +47,7 @@ static const struct refusal {
 
 START_TEST(a_refused_run_changes_nothing)
 {
-    for (size_t i = 0; i < sizeof refusals / sizeof refusals[0]; i++) {
+    for (size_t i = 0; i < countof(refusals); i++) {
         const struct refusal *refusal = &refusals[i];
 
         sim_prepare(refusal->topology, refusal->scenario);
@@ -127,9 +128,8 @@ static struct lagging {
     int reaction_ms;
 } lagging;
 
-static enum status inspect_lagging(struct ha *ha, struct arena *arena, struct error *err)
+static enum status inspect_lagging(struct ha *ha, struct arena *, struct error *err)
 {
-    (void) arena;
     ha->settings.cycle_ms = 400;
     ha->settings.reaction_ms = lagging.reaction_ms;
     return lagging.inspection == STATUS_OK ? STATUS_OK
@@ -243,9 +243,8 @@ START_TEST(the_probes_of_the_steady_state_must_hold)
 }
 END_TEST
 
-static void stall(void *unused)
+static void stall(void *)
 {
-    (void) unused;
     sim.stalled = !sim.stalled;
 }
 
@@ -271,7 +270,7 @@ START_TEST(the_status_line_gets_the_state_of_writes_and_the_planned_time)
     for (ssize_t length; (length = read(master, part, sizeof part)) > 0;)
         buffer_append(&shown, part, (size_t) length);
     const char *rest = buffer_text(&shown);
-    for (size_t i = 0; i < sizeof states / sizeof states[0]; i++)
+    for (size_t i = 0; i < countof(states); i++)
         ck_assert_msg((rest = strstr(rest, states[i])) != NULL, "not shown: %s", states[i]);
 }
 END_TEST
@@ -321,9 +320,8 @@ static void demote_primary(void *ms)
 
 static int demoted_ms;
 
-static void demote_later(void *unused)
+static void demote_later(void *)
 {
-    (void) unused;
     sim_after(lagging.reaction_ms - 500, demote_primary, &demoted_ms);
 }
 
@@ -388,9 +386,8 @@ START_TEST(a_second_signal_ends_the_wait_for_a_demotion)
 }
 END_TEST
 
-static void answer_soon(void *unused)
+static void answer_soon(void *)
 {
-    (void) unused;
     sim.rules[0].until_ns = deadline_in_ms(500);
 }
 
@@ -438,7 +435,7 @@ START_TEST(missing_evidence_is_no_pass)
     static const char *const methods[] = {"file.list",       "file.read",        "load.stop",
                                           "postgres.tokens", "postgres.amcheck", "postgres.pages"};
 
-    for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++) {
+    for (size_t i = 0; i < countof(methods); i++) {
         sim_prepare("", PAUSE "checks: { durability: {}, integrity: {} }\n");
         SIM_RULE(.method = methods[i], .status = STATUS_TIMEOUT);
         ck_assert_msg(sim_execute() == EXIT_INCONCLUSIVE, "%s: %s", methods[i], sim_run.reason);

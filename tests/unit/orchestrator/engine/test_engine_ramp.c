@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Ramps on a simulated server, on which something happens from a certain level on. */
+#include <stdcountof.h>
+
 #include "lib/base/file.h"
 #include "orchestrator/compare/baseline.h"
 #include "orchestrator/replay/replay.h"
@@ -48,7 +50,7 @@ START_TEST(the_fault_says_what_ended_the_ramp)
         {MEMORY, "{'numbers':{'oom_kills':1}}", ": 768 MiB held; OOM kill at 896 MiB"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         prepare(cases[i].scenario);
         SIM_RULE(.method = "fault.observe", .skip = 2, .reply = cases[i].third);
         ASSERT_RUN(EXIT_PASS, cases[i].text);
@@ -62,31 +64,27 @@ static void slow_down(void *status)
     SIM_RULE(.method = "load.status", .reply = status, .times = 35);
 }
 
-static void be_slow(void *agent)
+static void be_slow(void *)
 {
     static char status[] = "{'p99_us':900000}";
 
-    (void) agent;
     slow_down(status);
 }
 
-static void stall_client(void *agent)
+static void stall_client(void *)
 {
     static char status[] = "{'p99_us':900000, 'blind_ms':3000}";
 
-    (void) agent;
     slow_down(status);
 }
 
-static void be_slow_once(void *agent)
+static void be_slow_once(void *)
 {
-    (void) agent;
     SIM_RULE(.method = "load.status", .reply = "{'p99_us':900000}", .times = 6);
 }
 
-static void stay_slow(void *agent)
+static void stay_slow(void *)
 {
-    (void) agent;
     SIM_RULE(.method = "load.status", .reply = "{'p99_us':900000}");
 }
 

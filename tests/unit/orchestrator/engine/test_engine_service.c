@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Simulated runs: a stress that stops the commits, the wait for normal service, promised logins. */
+#include <stdcountof.h>
+
 #include "tests/support/sim/sim_run.h"
 
 #define PROMISE(more) "promise: { durability: quorum, failover: 10s, " more " }\n"
@@ -12,15 +14,13 @@
 #define SERVED(state, rate)                                                                        \
     "{'state':'" state "', 'numbers':{'started':9, 'done':9, 'connections_per_second':" rate "}}"
 
-static void stop_commits(void *unused)
+static void stop_commits(void *)
 {
-    (void) unused;
     sim.stalled = true;
 }
 
-static void resume_commits(void *unused)
+static void resume_commits(void *)
 {
-    (void) unused;
     sim.stalled = false;
 }
 
@@ -80,15 +80,13 @@ START_TEST(only_a_promise_prolongs_the_load)
 }
 END_TEST
 
-static void change_pace(void *unused)
+static void change_pace(void *)
 {
-    (void) unused;
     sim.slowed = !sim.slowed;
 }
 
-static void answer_at_once(void *unused)
+static void answer_at_once(void *)
 {
-    (void) unused;
     sim.late_ms = 0;
 }
 
@@ -143,9 +141,8 @@ START_TEST(the_measurement_ends_before_a_rebuilt_member_is_examined)
 }
 END_TEST
 
-static void stop_logins(void *unused)
+static void stop_logins(void *)
 {
-    (void) unused;
     sim.no_logins = true;
 }
 
@@ -190,7 +187,7 @@ START_TEST(only_a_promised_login_rate_can_fail)
         {"", SERVED("active", "20.0"), EXIT_PASS, "passed", "{'params':{'rate':70.0}}"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         sim_prepare(cases[i].topology, LOGINS);
         SIM_RULE(.method = "fault.observe", .reply = cases[i].observed);
         ASSERT_RUN(cases[i].exit_code, cases[i].words);

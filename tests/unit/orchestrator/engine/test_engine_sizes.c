@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Relative sizes, from the agents' facts to the request and the journal. */
+#include <stdcountof.h>
+
 #include "orchestrator/record/record.h"
 #include "tests/support/sim/sim_run.h"
 
@@ -44,7 +46,7 @@ START_TEST(a_storm_fits_the_server_and_the_client)
         {NULL, NULL, "{'rate':200.0, 'clients':40}"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         prepare("", "workload: { clients: 8, rate: 10/s }\n" SCALED, cases[i].server);
         SIM_RULE(.method = "hello", .reply = cases[i].client);
         ASSERT_PASSES();
@@ -137,7 +139,7 @@ START_TEST(malformed_shares_are_refused)
     struct error err = {0};
     double value = 0;
 
-    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++)
+    for (size_t i = 0; i < countof(texts); i++)
         ck_assert_msg(share_resolve(&count, texts[i], &capacity_assumed, &value, &err) ==
                           STATUS_INVALID,
                       "%s", texts[i]);

@@ -33,26 +33,23 @@ static void answer_switchover(void *argument)
     manager.switched(argument, agrees ? manager.candidate : NULL, agrees ? NULL : &error);
 }
 
-static void switch_over(struct ha *ha, const struct topology_node *from,
+static void switch_over(struct ha *, const struct topology_node *from,
                         const struct topology_node *to, ha_switched *done, void *argument)
 {
-    (void) ha;
     ck_assert_str_eq(from->name, model_primary()->name);
     manager.candidate = to;
     manager.switched = done;
     sim_after(manager.answer_ms, answer_switchover, argument);
 }
 
-static bool predict(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window)
+static bool predict(const struct ha *, enum fault_failure failure, struct ha_window *ret_window)
 {
-    (void) ha;
     *ret_window = (struct ha_window){100, 900, 1, {{"promotion", 100, 900}}};
     return failure != FAILURE_MANAGER;
 }
 
-static enum status inspect(struct ha *ha, struct arena *arena, struct error *err)
+static enum status inspect(struct ha *ha, struct arena *, struct error *)
 {
-    (void) arena, (void) err;
     ha->settings = manager.settings;
     return STATUS_OK;
 }
@@ -113,9 +110,8 @@ START_TEST(a_fault_is_held_until_it_has_taken_effect)
 }
 END_TEST
 
-static void restart_in_place(void *unused)
+static void restart_in_place(void *)
 {
-    (void) unused;
     model_stop(&model[0]);
     model_start(&model[0]);
     model_lead(&model[0]);
@@ -143,9 +139,8 @@ START_TEST(the_surveys_tell_who_writes_on_a_timeline)
 }
 END_TEST
 
-static void report_first_primary(void *unused)
+static void report_first_primary(void *)
 {
-    (void) unused;
     SIM_RULE(.method = "load.status", .times = 3, .reply = "{'writer':'n1', 'timeline':1}");
 }
 
@@ -389,9 +384,8 @@ static void prepare_trial(bool option)
     sim_run.options.risk_all_data = option;
 }
 
-static void rebuild_n3(void *unused)
+static void rebuild_n3(void *)
 {
-    (void) unused;
     model_at("n3")->incarnation = "rebuilt";
 }
 

@@ -174,9 +174,8 @@ START_TEST(a_reboot_without_a_report_has_failed_and_is_undone)
 }
 END_TEST
 
-static void delay_heartbeats(void *unused)
+static void delay_heartbeats(void *)
 {
-    (void) unused;
     SIM_RULE(.method = "heartbeat", .node = "n3", .times = 1, .delay_ms = 2000,
              .reply = "{'guardian_ns':7000000000}");
     SIM_RULE(.method = "heartbeat", .node = "n3", .skip = 3,

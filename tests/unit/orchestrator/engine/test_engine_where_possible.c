@@ -50,7 +50,7 @@ START_TEST(they_stand_for_no_other_part)
     OWNED_ARENA struct arena *arena = arena_new();
     struct yaml_errors errors = {.arena = arena};
     struct scenario_file file = {0};
-    unsigned aims = 0;
+    uint64_t aims = 0;
 
     ck_assert_int_eq(scenario_load(arena, "scenarios/full.yaml", NULL, &file, &errors, NULL),
                      STATUS_OK);
@@ -104,10 +104,9 @@ START_TEST(a_dcs_member_must_be_spare_and_a_target)
 }
 END_TEST
 
-static void deny(struct ha *ha, const struct topology_node *from, const struct topology_node *to,
+static void deny(struct ha *, const struct topology_node *, const struct topology_node *,
                  ha_switched *done, void *argument)
 {
-    (void) ha, (void) from, (void) to;
     done(argument, NULL,
          &(struct error){.code = STATUS_REFUSED, .message = "status 401", .detail = HA_DENIED});
 }

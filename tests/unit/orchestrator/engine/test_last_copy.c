@@ -2,6 +2,7 @@
 /* tier: unit */
 /* One member keeps its data beyond the run. The simulation fails a run that leaves no copy. */
 #include <fnmatch.h>
+#include <stdcountof.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -93,7 +94,7 @@ START_TEST(no_member_is_stopped_without_the_proofs)
         {.method = "archive.trial", .status = STATUS_FAILED},
     };
 
-    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
+    for (size_t i = 0; i < countof(causes); i++) {
         sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
         sim_rule(&causes[i]);
         ASSERT_RUN(EXIT_INCONCLUSIVE, i < 2 ? "has a damaged page: base/5/16384" : "inconclusive");
@@ -129,9 +130,8 @@ START_TEST(an_erase_whose_files_do_not_return_is_not_clean)
 }
 END_TEST
 
-static void start_kept_member(void *unused)
+static void start_kept_member(void *)
 {
-    (void) unused;
     model_start(&model[1]);
 }
 
@@ -161,7 +161,7 @@ START_TEST(no_member_is_overwritten_from_a_damaged_or_incomplete_primary)
                  {"{'checksum_failures':1}", NULL, "n2 has a damaged page"},
                  {"{}", "an earlier check failed", "n2 has a damaged page"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         sim_prepare("", "method: [" KILL_PRIMARY "]\n");
         sim_run.options.damage = cases[i].damage;
         SIM_RULE(.method = "postgres.relation-files", .reply = cases[i].files);
@@ -208,7 +208,7 @@ START_TEST(any_doubt_about_the_restore_leaves_the_member_alone)
         {.method = "postgres.relation-files", .reply = "{'problems':['the cause']}"},
         {.method = "postgres.relation-files", .reply = "{'unchecked':['the cause']}"}};
 
-    for (size_t i = 0; i < 2 * (sizeof doubts / sizeof doubts[0]); i++) {
+    for (size_t i = 0; i < 2 * countof(doubts); i++) {
         sim_prepare(WITH_ARCHIVE, i % 2 == 0 ? METHOD_OF(ERASE_ALL)
                                              : METHOD_OF(ERASE_ALL ", { pause: until-healthy }"));
         sim_rule(&doubts[i / 2]);
@@ -248,7 +248,7 @@ START_TEST(nothing_is_erased_unless_every_member_can_take_part)
         {{.method = "archive.trial", .reply = "{'unchecked':['no list of files']}"},
          "no list of files"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
         sim_rule(&cases[i].rule);
         ASSERT_RUN(EXIT_INCONCLUSIVE, cases[i].reason);
@@ -295,7 +295,7 @@ START_TEST(an_interrupted_run_restores_but_erases_no_more)
 END_TEST
 
 /* The data from before is in place or set aside. */
-static _Noreturn void run_disturbed(struct sim_rule rule)
+[[noreturn]] static void run_disturbed(struct sim_rule rule)
 {
     sim.forked = rule.method;
     sim_prepare(WITH_ARCHIVE, METHOD_OF(ERASE_ALL));
@@ -353,7 +353,7 @@ START_TEST(the_data_outlasts_a_death_at_every_request)
         for (size_t j = 0; j < json_array_size(seen); j++)
             earlier += json_equal(json_array_get(seen, j), message);
         json_array_append(seen, message);
-        for (size_t way = 0; way < sizeof ways / sizeof ways[0]; way++)
+        for (size_t way = 0; way < countof(ways); way++)
             disturb(message, earlier, ways[way]);
     }
     ck_assert_uint_ge(json_array_size(seen), 12);

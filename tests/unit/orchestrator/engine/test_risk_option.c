@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What the plan marks "all data" needs --risk-all-data. cli/risk_all_data.sh tries the commands. */
+#include <stdcountof.h>
 #include <sys/stat.h>
 
 #include "lib/base/owned.h"
@@ -61,7 +62,7 @@ START_TEST(a_run_is_refused_exactly_if_its_plan_says_all_data)
          "method: [{ pause: 1s }, { fault: node.crash, for: 1s, target: primary }]\n"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         prepare(cases[i].topology, cases[i].scenario);
         ck_assert_msg(plan_says("puts all data at risk") == cases[i].all_data, "case %zu", i);
         ck_assert_msg(plan_says("--risk-all-data") == cases[i].all_data, "case %zu", i);
@@ -93,7 +94,7 @@ START_TEST(a_lasting_gap_in_the_archive_needs_the_option)
         {false, "postgres.settings", "settings: 'work_mem=1MB; Archive_Mode=always', restart: yes"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         char scenario[256];
 
         snprintf(scenario, sizeof scenario,

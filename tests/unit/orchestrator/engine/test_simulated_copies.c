@@ -76,9 +76,8 @@ START_TEST(an_unrestorable_archive_fails_its_check)
 }
 END_TEST
 
-static void break_archive(void *unused)
+static void break_archive(void *)
 {
-    (void) unused;
     sim.unrestorable = true;
 }
 
@@ -91,9 +90,8 @@ START_TEST(an_archive_that_breaks_after_the_trial_costs_no_data)
 }
 END_TEST
 
-static void erase_n1_and_n2(void *unused)
+static void erase_n1_and_n2(void *)
 {
-    (void) unused;
     model_erase(model_at("n1"));
     model_erase(model_at("n2"));
 }

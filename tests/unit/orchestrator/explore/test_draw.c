@@ -2,6 +2,7 @@
 /* tier: full */
 /* takes: 40 s */
 /* Schedules without a cluster: what is drawn, how it is written, shrunk and counted. */
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -240,7 +241,7 @@ static const struct {
 
 START_TEST(a_fault_needs_what_the_others_leave_of_processes_peers_and_load)
 {
-    for (size_t i = 0; i < sizeof effects / sizeof effects[0]; i++) {
+    for (size_t i = 0; i < countof(effects); i++) {
         const struct catalog *catalog =
             catalog_for(effects[i].manager != NULL ? effects[i].manager : "manual", NULL, "");
         struct placement placement = {arena, catalog, &model->state, {{0}}};
@@ -344,7 +345,7 @@ START_TEST(exit_codes)
                  {{.passed = 9, .ending.code = STATUS_REFUSED}, 4},
                  {{.passed = 9, .unrestored = true}, 5}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         ck_assert_int_eq(exploration_exit_code(&cases[i].exploration), cases[i].code);
 }
 END_TEST

@@ -4,6 +4,7 @@
  * An injection against an agent that answers in any order, with any error, and notifies at any
  * time. The functions of cluster.h are the test's own. The choices are random, with a fixed seed.
  */
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -78,7 +79,7 @@ static void answer(size_t index)
     const struct post post = posts[index];
 
     posts[index] = posts[--post_count];
-    error.code = outcomes[choose(sizeof outcomes / sizeof outcomes[0])];
+    error.code = outcomes[choose(countof(outcomes))];
     wire.no_record |= error.code == STATUS_NOT_FOUND && strcmp(post.method, "fault.undo") == 0;
     OWNED_JSON json_t *result = error.code == STATUS_OK ? reply_to(post.method) : NULL;
     post.done(injection, error.code, result, error.code == STATUS_OK ? NULL : &error);
@@ -103,13 +104,12 @@ static void agent_acts(void)
 
 /* ---- cluster.h ---- */
 
-void cluster_post(struct cluster *cluster, const char *node, const char *method, json_t *params,
-                  int64_t timeout_ms,
+void cluster_post(struct cluster *, const char *, const char *method, json_t *params, int64_t,
                   void (*done)(void *argument, enum status status, const json_t *result,
                                const struct error *error),
                   void *argument)
 {
-    (void) cluster, (void) node, (void) timeout_ms, (void) argument;
+    (void) argument;
     if (post_count == POSTS_MAX)
         ck_abort_msg("too many requests");
     wire.sent |= strcmp(method, "fault.inject") == 0;
@@ -117,10 +117,9 @@ void cluster_post(struct cluster *cluster, const char *node, const char *method,
     posts[post_count++] = (struct post){method, done};
 }
 
-enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), void *argument,
+enum status cluster_wait(struct cluster *, bool (*done)(void *argument), void *argument,
                          int64_t deadline_ns, struct error *err)
 {
-    (void) cluster;
     while (!done(argument)) {
         if (deadline_ns == INT64_MAX && post_count == 0)
             ck_abort_msg("it would wait forever in state %d", injection->state);
@@ -131,69 +130,59 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
     return STATUS_OK;
 }
 
-enum status cluster_wait_connected(struct cluster *cluster, const char *node, int64_t deadline_ns,
-                                   struct error *err)
+enum status cluster_wait_connected(struct cluster *, const char *, int64_t, struct error *err)
 {
-    (void) cluster, (void) node, (void) deadline_ns;
     agent_acts();
     return choose(3) == 0 ? error_set(err, STATUS_UNREACHABLE, "not connected") : STATUS_OK;
 }
 
-bool cluster_connected(const struct cluster *cluster, const char *node)
+bool cluster_connected(const struct cluster *, const char *)
 {
-    (void) cluster, (void) node;
     return choose(2) == 0;
 }
 
-enum status cluster_clock(const struct cluster *cluster, const char *node, int64_t *ret_offset_ns,
-                          int64_t *ret_error_ns, struct error *err)
+enum status cluster_clock(const struct cluster *, const char *, int64_t *ret_offset_ns,
+                          int64_t *ret_error_ns, struct error *)
 {
-    (void) cluster, (void) node, (void) err;
     *ret_offset_ns = *ret_error_ns = 0;
     return STATUS_OK;
 }
 
-const char *cluster_run(const struct cluster *cluster)
+const char *cluster_run(const struct cluster *)
 {
-    (void) cluster;
     return "r-1";
 }
 
-struct loop *cluster_loop(struct cluster *cluster)
+struct loop *cluster_loop(struct cluster *)
 {
     static struct loop *loop;
 
-    (void) cluster;
     if (loop == NULL)
         ck_assert_int_eq(loop_new(&loop, NULL), STATUS_OK);
     return loop;
 }
 
 /* The next three keep the real cluster out of the program. */
-const char *cluster_address(const struct cluster *cluster, const char *node)
+const char *cluster_address(const struct cluster *, const char *node)
 {
-    (void) cluster;
     ck_abort_msg("an injection needs no address, here of %s", node);
 }
 
-enum status cluster_call(struct cluster *cluster, const char *node, const char *method,
-                         json_t *params, int64_t timeout_ms, json_t **ret_result, struct error *err)
+enum status cluster_call(struct cluster *, const char *node, const char *method, json_t *, int64_t,
+                         json_t **, struct error *)
 {
-    (void) cluster, (void) params, (void) timeout_ms, (void) ret_result, (void) err;
     ck_abort_msg("an injection only posts, here %s to %s", method, node);
 }
 
-enum status cluster_call_typed(struct arena *arena, struct cluster *cluster, const char *node,
+enum status cluster_call_typed(struct arena *, struct cluster *cluster, const char *node,
                                const struct protocol_method *method, json_t *params,
-                               int64_t timeout_ms, void *ret_reply, struct error *err)
+                               int64_t timeout_ms, void *, struct error *err)
 {
-    (void) arena, (void) ret_reply;
     return cluster_call(cluster, node, method->name, params, timeout_ms, NULL, err);
 }
 
-void cluster_call_all(struct cluster *cluster, struct cluster_request *requests, size_t count)
+void cluster_call_all(struct cluster *, struct cluster_request *, size_t)
 {
-    (void) cluster, (void) requests, (void) count;
     ck_abort_msg("an injection only posts");
 }
 

@@ -3,6 +3,7 @@
 /* The table of an injection's transitions: all of its rows, and what follows from them. */
 #include <fcntl.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -51,7 +52,7 @@ static const struct {
 /* INJECTION_STATES: there is no such transition. */
 static int expected_next(int state, enum injection_event event)
 {
-    for (size_t i = 0; i < sizeof expected / sizeof expected[0]; i++)
+    for (size_t i = 0; i < countof(expected); i++)
         if (expected[i].event == event && (expected[i].from & 1U << state) != 0)
             return expected[i].to == STAYS ? state : expected[i].to;
     return INJECTION_STATES;

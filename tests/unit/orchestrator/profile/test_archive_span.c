@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* The check of the archive after a simulated run, whose base backup begins in segment 3. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "orchestrator/profile/sequence.h"
@@ -121,7 +122,7 @@ START_TEST(what_cannot_be_listed_is_not_checked)
                                            {"archive.ask", "c1 could not list the base backups"},
                                            {"archive.backlog", "the archive, since"}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         prepare();
         SIM_RULE(.method = cases[i][0], .status = STATUS_FAILED);
         ASSERT_CHECK(EXIT_PASS, cases[i][1]);

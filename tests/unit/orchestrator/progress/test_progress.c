@@ -6,6 +6,7 @@
  */
 #include <fcntl.h>
 #include <pty.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -241,7 +242,7 @@ START_TEST(every_kind_of_problem_is_shown_without_verbose)
         "{\"event\": \"restore\", \"error\": {\"message\": \"timeout\"}}"};
 
     start(WIDE, 0, false);
-    for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
+    for (size_t i = 0; i < countof(events); i++) {
         send_event(events[i]);
         ck_assert_msg(finished_lines() == i + 1, "%s", events[i]);
     }

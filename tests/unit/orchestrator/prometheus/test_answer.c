@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Responses of the query API, and the metrics of a query. tests/lab/gameday has a real server. */
+#include <stdcountof.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
@@ -51,7 +52,7 @@ START_TEST(responses)
          STATUS_FAILED, "timeout: too slow"},
     };
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         struct prometheus_answer answer;
         struct error err = {0};
         enum status status = prometheus_answer_read(rows[i].http_status, rows[i].body,

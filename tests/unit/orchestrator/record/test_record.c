@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Journals whole, torn and damaged; ledgers that cannot be read; clocks. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -177,7 +178,7 @@ static void expect_range(const char *name, const char *key, int64_t most)
 
     run_complete(start);
     run_complete(event);
-    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+    for (size_t i = 0; i < countof(values); i++) {
         json_object_set_new(event, key, json_integer(values[i]));
         ck_assert_uint_eq(defects_with(start, event), i >= 2);
         if (i >= 2)

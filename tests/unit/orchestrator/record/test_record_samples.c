@@ -3,6 +3,7 @@
 /* The index of a file of samples, cursors over it, and what the reports show of it. */
 #include <check.h>
 #include <math.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -273,7 +274,7 @@ START_TEST(a_damaged_line_is_named)
         {"{\"t\":5,\"samples\":1,\"stream\":\"kernel\",\"node\":\"n3\",\"period_ms\":1}",
          "the header does not match the file name"}};
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         open_file("n2", "kernel");
         put_start(0);
         put_samples(0, 0);
@@ -297,7 +298,7 @@ START_TEST(a_damaged_item_of_a_list_is_named)
         {"{\"a,}\\\"]\":[1,2]}", NULL},
         {"{}", NULL}};
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         const char *text = arena_printf(arena, "{\"volumes\":%s}", rows[i][0]);
         struct volumes_sample sample = {0};
 

@@ -5,6 +5,7 @@
  * leaves nothing open, and a recorded scenario reads back as the same scenario.
  */
 #include <glob.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -68,7 +69,7 @@ static void remove_folder(const char *path)
 {
     static const char *const names[] = {"s.yaml", "replay.yaml", "schedule.txt"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         unlink(arena_printf(arena, "%s/%s", path, names[i]));
     rmdir(path);
 }
@@ -118,7 +119,7 @@ static void expect_round_trip(const char *path)
     const char *copy = arena_printf(arena, "%s/s.yaml", folder);
     ck_assert_int_eq(json_write_file(copy, file, &err), STATUS_OK);
     OWNED_JSON json_t *again = scenario_json(load(copy));
-    for (size_t i = 0; i < sizeof pinned / sizeof pinned[0]; i++) {
+    for (size_t i = 0; i < countof(pinned); i++) {
         json_object_del(recorded, pinned[i]);
         json_object_del(again, pinned[i]);
     }
@@ -186,7 +187,7 @@ START_TEST(a_seed_gives_one_sequence_of_targets)
         {.role = "any", .mode = TARGET_PERCENT, .percent = 50},
     };
 
-    for (size_t i = 0; i < sizeof targets / sizeof targets[0]; i++) {
+    for (size_t i = 0; i < countof(targets); i++) {
         ck_assert_str_eq(draw(&targets[i], 42), draw(&targets[i], 42));
         ck_assert_str_ne(draw(&targets[i], 42), draw(&targets[i], 43));
     }

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* result.json: against its schema, and what a chart needs of it. */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -42,7 +43,7 @@ static bool has_type(const json_t *value, const char *type)
         {.name = "null", .null = true},
     };
 
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
+    for (size_t i = 0; i < countof(types); i++)
         if (strcmp(types[i].name, type) == 0)
             return (types[i].object && json_is_object(value)) ||
                    (types[i].array && json_is_array(value)) ||

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* The summary, the full report, and the files that a report writes. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -171,7 +172,7 @@ START_TEST(every_format_is_written)
     static const char *const files[] = {"summary.txt", "report.txt", "result.json", "junit.xml"};
 
     ck_assert_int_eq(report_deliver(run_result(arena, run), NULL, NULL), STATUS_OK);
-    for (size_t i = 0; i < sizeof files / sizeof files[0]; i++)
+    for (size_t i = 0; i < countof(files); i++)
         ck_assert_int_eq(access(arena_printf(arena, "%s/%s", run->folder, files[i]), R_OK), 0);
 }
 END_TEST

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What counts as a difference between two fingerprints, in which words, and what is natural. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -136,7 +137,7 @@ START_TEST(no_section_of_a_primary_may_vanish_or_change_its_type)
 
     put(before, "roles", "admin", "{}");
     put(after, "roles", "admin", "{}");
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; i < countof(names); i++) {
         const char *name = names[i];
 
         section(before, name);
@@ -411,7 +412,7 @@ START_TEST(leftovers_are_found_after_a_boot)
         {"swaps", "/dev/nvme3n1", (SWAP("5000")), NULL, "swapon -a"},
     };
 
-    for (size_t i = 0; i < sizeof leftovers / sizeof leftovers[0]; i++) {
+    for (size_t i = 0; i < countof(leftovers); i++) {
         json_object_clear(before);
         json_object_clear(after);
         boot();
@@ -631,7 +632,7 @@ START_TEST(a_recreated_container_is_no_leftover)
 
     change("cgroup_io", "/g/" ID("0") "/io.max 8:0", IO("8:0", "riops=9"), NULL);
     change("cgroup_io", "/g/" ID("1") "/io.max 8:0", NULL, IO("8:0", "riops=9"));
-    for (size_t i = 0; i < sizeof added / sizeof added[0]; i++) {
+    for (size_t i = 0; i < countof(added); i++) {
         change(added[i].class, added[i].key, NULL, "{}");
         OWNED_JSON json_t *found = found_by(before, "manual");
         ck_assert_msg(json_array_size(found) == added[i].reported, "%s", added[i].key);

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Size, load and backlogs at the kill of the standard run, which comes at 5 s. */
 #include <check.h>
+#include <stdcountof.h>
 #include <string.h>
 
 #include "orchestrator/reports/conditions_report.h"
@@ -155,7 +156,7 @@ START_TEST(the_reports_have_them)
                                 (json_int_t) 1 << 41, "cores", 96, "core_limit", 1.5,
                                 "memory_limit_bytes", 1 << 30));
     const struct result *result = run_result(arena, run);
-    for (size_t i = 0; i < sizeof formats / sizeof formats[0]; i++) {
+    for (size_t i = 0; i < countof(formats); i++) {
         const char *text = run_report(result, formats[i]);
 
         expect_words(text,

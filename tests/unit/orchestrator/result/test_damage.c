@@ -8,6 +8,7 @@
  * with EXTENT=full, all runs and every event.
  */
 #include <check.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -247,6 +248,5 @@ int main(void)
     const char *extent = getenv("EXTENT");
 
     in_full = extent != NULL && strcmp(extent, "full") == 0;
-    return run_suite("damaged journals", 600, setup, teardown, tests,
-                     in_full ? sizeof tests / sizeof tests[0] : 3);
+    return run_suite("damaged journals", 600, setup, teardown, tests, in_full ? countof(tests) : 3);
 }

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* The headline names the cause, and the summary says what the cluster did. */
 #include <check.h>
+#include <stdcountof.h>
 
 #include "lib/base/owned.h"
 #include "orchestrator/analysis/logs/log_cause.h"
@@ -111,7 +112,7 @@ START_TEST(a_failed_replay_outranks_the_rewind_that_repeats_it)
     static const char *const errors[] = {"FATAL:  could not access status of transaction 4096",
                                          "PANIC:  WAL contains references to invalid pages"};
 
-    for (size_t i = 0; i < sizeof errors / sizeof errors[0]; i++) {
+    for (size_t i = 0; i < countof(errors); i++) {
         struct log_cause cause = {0};
 
         log_cause_read(&cause, "a", errors[i]);

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* The verdict on a run, its reasons and its exit code. */
 #include <check.h>
+#include <stdcountof.h>
 
 #include "lib/base/owned.h"
 #include "tests/support/commands.h"
@@ -411,7 +412,7 @@ START_TEST(an_event_that_was_never_written)
     static const char *const events[] = {"fault.inject", "fault.heartbeats", "step.start",
                                          "load.end"};
 
-    for (size_t i = 0; i < sizeof events / sizeof events[0]; i++) {
+    for (size_t i = 0; i < countof(events); i++) {
         struct run_builder *run =
             run_standard(&(struct run_plan){.checks = json_pack("{s:{}}", "recovery")});
 

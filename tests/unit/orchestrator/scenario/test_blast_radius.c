@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -92,7 +93,7 @@ START_TEST(writes_and_data)
         {"patroni", "n2", "n1 node.crash", "resume", false},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct blast_radius radius = radius_of(
             model_cluster_new(arena, cases[i].manager, cases[i].sync_set), cases[i].faults);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -40,7 +41,7 @@ static void teardown(void)
 {
     static const char *const names[] = {"s.yaml", "journal.ndjson", "schedule.txt"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         unlink(arena_printf(arena, "%s/%s", folder, names[i]));
     rmdir(folder);
     arena_free(arena);

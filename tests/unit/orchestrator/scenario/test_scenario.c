@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <stdarg.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -33,7 +34,7 @@ static void teardown(void)
 {
     static const char *const names[] = {"s.yaml", "t.yaml", "p.yaml"};
 
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+    for (size_t i = 0; i < countof(names); i++)
         unlink(arena_printf(arena, "%s/%s", folder, names[i]));
     rmdir(folder);
     arena_free(arena);
@@ -349,7 +350,7 @@ int main(void)
     tcase_add_test(cases, defaults);
     tcase_add_test(cases, everything_given);
     tcase_add_test(cases, resolved_json);
-    tcase_add_loop_test(cases, names_the_mistake, 0, sizeof mistakes / sizeof mistakes[0]);
+    tcase_add_loop_test(cases, names_the_mistake, 0, countof(mistakes));
     tcase_add_test(cases, reports_all_at_once);
     tcase_add_test(cases, exclusive_faults_do_not_overlap);
     tcase_add_test(cases, another_schema);

@@ -2,6 +2,7 @@
 /* tier: unit */
 /* Scenarios and profiles as people type them, and files beyond the limits. */
 #include <glob.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -14,7 +15,6 @@
 #include "orchestrator/scenario/scenario.h"
 #include "tests/support/suite.h"
 
-#define COUNT(array) ((int) (sizeof(array) / sizeof(array)[0]))
 #define SCENARIO "schema: ordeal/scenario-1\ntitle: T\n"
 #define PROFILE "schema: ordeal/profile-1\ntitle: P\n"
 
@@ -403,15 +403,15 @@ int main(void)
 
     tcase_set_timeout(cases, 120);
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_add_loop_test(cases, means_the_same, 0, COUNT(same));
+    tcase_add_loop_test(cases, means_the_same, 0, (int) countof(same));
     tcase_add_test(cases, a_mapping_of_settings_keeps_its_values_whole);
     tcase_add_test(cases, names_are_kept_as_written);
     tcase_add_test(cases, a_script_loses_its_byte_order_mark);
-    tcase_add_loop_test(cases, is_refused, 0, COUNT(wrong));
-    tcase_add_loop_test(cases, a_profile_is_refused, 0, COUNT(wrong_profiles));
+    tcase_add_loop_test(cases, is_refused, 0, (int) countof(wrong));
+    tcase_add_loop_test(cases, a_profile_is_refused, 0, (int) countof(wrong_profiles));
     tcase_add_test(cases, a_profile_finds_its_scenarios);
     tcase_add_test(cases, a_profile_repeats_its_scenarios);
-    tcase_add_loop_test(cases, beyond_a_limit, 0, COUNT(excesses));
+    tcase_add_loop_test(cases, beyond_a_limit, 0, (int) countof(excesses));
     tcase_add_test(cases, at_the_limits);
     suite_add_tcase(suite, cases);
     SRunner *runner = srunner_create(suite);

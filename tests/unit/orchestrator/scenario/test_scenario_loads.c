@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* A scenario's `loads`: read, planned, written again for a replay, and every mistake in them. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -141,7 +142,7 @@ START_TEST(mistakes_are_named)
 
     put("latin1.sql", "SELECT 'caf\xe9'");
     put("big.sql", arena_printf(arena, "%200000s", "SELECT 1"));
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         ck_assert_msg(load(cases[i][0]) == NULL, "valid: %s", cases[i][0]);
         ck_assert_msg(errors.count == 1 && strstr(errors.texts[0], cases[i][1]) != NULL,
                       "%s: %zu errors: %s", cases[i][0], errors.count, errors.texts[0]);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* A scenario on one cluster: named durations, `only-if`, and what is known of a step beforehand. */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -153,7 +154,7 @@ START_TEST(mistakes_are_named_once)
          "needs"},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         read_file("s", "scenario", cases[i][0]);
         ck_assert_msg(errors.count == 1, "%zu errors for %s", errors.count, cases[i][0]);
         ck_assert_msg(strstr(errors.texts[0], cases[i][1]) != NULL, "%s", errors.texts[0]);
@@ -309,9 +310,8 @@ START_TEST(erasing_every_node_needs_a_restore)
 }
 END_TEST
 
-static bool predict(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window)
+static bool predict(const struct ha *, enum fault_failure failure, struct ha_window *ret_window)
 {
-    (void) ha;
     *ret_window = (struct ha_window){.min_ms = 16000, .max_ms = 29000};
     return failure == FAILURE_NODE;
 }
@@ -371,7 +371,7 @@ START_TEST(rolling_and_until_refuse_what_they_cannot_do)
         {"pause: 1s, until: end", "until needs a fault"},
         {FREEZE ", for: 1s, until: never", "never"}};
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         read_file(
             "s", "scenario",
             arena_printf(arena, "method: [{ %s }, { name: end, pause: 1s, at: 0s }]", wrong[i][0]));

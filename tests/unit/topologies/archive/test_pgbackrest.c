@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: full */
 /* Ordeal's calls of the real pgBackRest, for a real server, in the layouts that people use. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "agents/postgres/copy/pending_wal.h"
@@ -188,5 +189,5 @@ int main(void)
         a_repository_host_is_explained, what_a_library_left_is_pushed_by_the_archiver};
 
     return run_suite_unless(throwaway_isolate(), "pgbackrest", 120, setup, teardown, tests,
-                            sizeof tests / sizeof tests[0]);
+                            countof(tests));
 }

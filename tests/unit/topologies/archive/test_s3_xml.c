@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "tests/support/suite.h"
@@ -66,7 +67,7 @@ START_TEST(malformed_documents_are_rejected)
         "<a>&</a>",         "<a>&nbsp;</a>",   "<a>&#0;</a>", "<a>&#;</a>", "<a>&#x110000;</a>",
         "<a><![CDATA[</a>", "<!DOCTYPE a><a/>"};
 
-    for (size_t i = 0; i < sizeof documents / sizeof documents[0]; i++)
+    for (size_t i = 0; i < countof(documents); i++)
         ck_assert_msg(xml_parse(arena, documents[i]) == NULL, "%s was accepted", documents[i]);
 }
 

@@ -128,12 +128,11 @@ static inline void serve(struct fake *fake, const char *method, const json_t *me
     }
 }
 
-static inline void on_fake_message(void *argument, struct rpc *rpc, json_t *message)
+static inline void on_fake_message(void *argument, struct rpc *, json_t *message)
 {
     struct fake *fake = argument;
     const char *method = json_text(message, "method", "");
 
-    (void) rpc;
     if (serve_session(fake, method, message))
         return;
     json_decref(fake->last_params);
@@ -141,11 +140,10 @@ static inline void on_fake_message(void *argument, struct rpc *rpc, json_t *mess
     serve(fake, method, message);
 }
 
-static inline void on_fake_closed(void *argument, struct rpc *rpc, const struct error *reason)
+static inline void on_fake_closed(void *argument, struct rpc *rpc, const struct error *)
 {
     struct fake *fake = argument;
 
-    (void) reason;
     rpc_free(rpc);
     if (fake->rpc == rpc)
         fake->rpc = NULL;

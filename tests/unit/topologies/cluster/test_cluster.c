@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -40,13 +41,12 @@ static struct error invalid_reply;
 
 static const struct rpc_events fake_events = {.message = on_fake_message, .closed = on_fake_closed};
 
-static void on_accept(void *argument, short events)
+static void on_accept(void *argument, short)
 {
     struct fake *fake = argument;
     struct error err;
     int fd = accept4(fake->listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
 
-    (void) events;
     if (fd < 0)
         return;
     fake->connections++;
@@ -127,19 +127,15 @@ static void teardown(void)
         STATUS_OK);
 }
 
-static void on_notification(void *argument, const struct topology_node *node, const char *method,
+static void on_notification(void *, const struct topology_node *node, const char *method,
                             const json_t *params)
 {
-    (void) argument;
     snprintf(last_notification, sizeof last_notification, "%s %s %d", node->name, method,
              (int) json_number(params, "acked", -1));
 }
 
-static void on_connection(void *argument, const struct topology_node *node, bool up,
-                          const struct error *reason)
+static void on_connection(void *, const struct topology_node *, bool up, const struct error *reason)
 {
-    (void) argument;
-    (void) node;
     ck_assert(up == (reason == NULL));
     if (up)
         connected++;
@@ -147,30 +143,25 @@ static void on_connection(void *argument, const struct topology_node *node, bool
         lost++;
 }
 
-static void on_clock(void *argument, const struct topology_node *node, int64_t offset_ns,
-                     int64_t error_ns)
+static void on_clock(void *, const struct topology_node *, int64_t offset_ns, int64_t error_ns)
 {
-    (void) argument;
-    (void) node;
     clocks++;
     last_offset_ns = offset_ns;
     last_error_ns = error_ns;
 }
 
-static void on_heartbeat(void *argument, const struct topology_node *node, int64_t took_ns,
+static void on_heartbeat(void *, const struct topology_node *node, int64_t took_ns,
                          int64_t guardian_ns)
 {
     int64_t *slowest = &slowest_ns[node - nodes];
 
-    (void) argument;
     if (guardian_ns >= 0)
         last_guardian_ns = guardian_ns;
     *slowest = took_ns > *slowest ? took_ns : *slowest;
 }
 
-static void on_invalid_reply(void *argument, const struct error *reason)
+static void on_invalid_reply(void *, const struct error *reason)
 {
-    (void) argument;
     invalid_reply = *reason;
 }
 
@@ -214,12 +205,11 @@ static void stop(void)
 
 /* ---- tests ---- */
 
-static bool clocks_known(void *argument)
+static bool clocks_known(void *)
 {
     int64_t offset_ns, error_ns;
     struct error err;
 
-    (void) argument;
     return cluster_clock(cluster, "n1", &offset_ns, &error_ns, &err) == STATUS_OK &&
            cluster_clock(cluster, "n2", &offset_ns, &error_ns, &err) == STATUS_OK;
 }
@@ -315,19 +305,14 @@ END_TEST
 static int posted;
 static enum status posted_status;
 
-static void on_posted(void *argument, enum status status, const json_t *result,
-                      const struct error *error)
+static void on_posted(void *, enum status status, const json_t *, const struct error *)
 {
-    (void) argument;
-    (void) result;
-    (void) error;
     posted++;
     posted_status = status;
 }
 
-static bool posted_once(void *argument)
+static bool posted_once(void *)
 {
-    (void) argument;
     return posted == 1;
 }
 
@@ -359,9 +344,8 @@ START_TEST(a_lost_connection_fails_requests_and_comes_back)
 }
 END_TEST
 
-static bool lost_one(void *argument)
+static bool lost_one(void *)
 {
-    (void) argument;
     return lost == 1;
 }
 
@@ -496,11 +480,10 @@ START_TEST(certificate_of_another_authority)
 }
 END_TEST
 
-static void abort_now(void *argument)
+static void abort_now(void *)
 {
     struct error reason = {0};
 
-    (void) argument;
     error_set(&reason, STATUS_ABORTED, "interrupted by SIGINT");
     cluster_abort(cluster, &reason);
 }
@@ -522,11 +505,10 @@ END_TEST
 
 static enum status nested_status;
 
-static void call_from_callback(void *argument)
+static void call_from_callback(void *)
 {
     struct error err;
 
-    (void) argument;
     nested_status = cluster_call(cluster, "n1", "echo", NULL, 1000, NULL, &err);
     posted = 1;
 }
@@ -545,9 +527,8 @@ START_TEST(blocking_inside_a_callback_is_a_bug)
 }
 END_TEST
 
-static bool notified(void *argument)
+static bool notified(void *)
 {
-    (void) argument;
     return last_notification[0] != '\0';
 }
 
@@ -694,7 +675,7 @@ int main(void)
         agents_get_numeric_addresses, ipv4_is_taken_when_no_agent_answers,
         an_unknown_name_keeps_only_its_node_away, an_unknown_dcs_host_is_an_error};
 
-    return run_suite("cluster", 60, setup, teardown, tests, sizeof tests / sizeof tests[0]) |
+    return run_suite("cluster", 60, setup, teardown, tests, countof(tests)) |
            run_suite_unless(geteuid() == 0 ? NULL : "a private /etc/hosts needs root", "host names",
-                            60, setup_hosts, teardown, by_name, sizeof by_name / sizeof by_name[0]);
+                            60, setup_hosts, teardown, by_name, countof(by_name));
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Every decision of the runbook as a function of what is seen and remembered. */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "tests/support/sim/ha_scene.h"
 #include "topologies/ha/manual/decide.h"
@@ -244,7 +246,7 @@ START_TEST(no_number_of_members_makes_up_for_no_set)
 {
     static const char *const settings[] = {"", "*", "ANY 1 (n2", "ANY 1 (n2, *)"};
 
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+    for (size_t i = 0; i < countof(settings); i++) {
         model[0].sync_set = settings[i];
         model[0].accepting = model[0].running = true;
         remember(3);

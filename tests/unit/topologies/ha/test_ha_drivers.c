@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What every HA driver must keep, and the Patroni driver's requests during a run. */
+#include <stdcountof.h>
+
 #include "tests/support/sim/ha_scene.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
 
@@ -95,7 +97,7 @@ START_TEST(no_driver_owns_what_faults_change)
                                            "max_connections", "archive_command",    "autovacuum"};
 
     for (const char *const *name = ha_names(); *name != NULL; name++)
-        for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++)
+        for (size_t i = 0; i < countof(settings); i++)
             ck_assert_msg(!ha_owns_setting(ha_find(*name), settings[i]), "%s owns %s", *name,
                           settings[i]);
 }
@@ -108,7 +110,7 @@ START_TEST(patroni_owns_what_it_writes_at_a_demotion)
                                            "recovery_target_timeline", "recovery_target_xid",
                                            "primary_conninfo",         "primary_slot_name"};
 
-    for (size_t i = 0; i < sizeof settings / sizeof settings[0]; i++) {
+    for (size_t i = 0; i < countof(settings); i++) {
         ck_assert_msg(ha_owns_setting(ha_find("patroni"), settings[i]), "%s", settings[i]);
         ck_assert_msg(!ha_owns_setting(ha_find("observe"), settings[i]), "%s", settings[i]);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Sync sets in all of PostgreSQL's forms, and the arithmetic of loss. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -42,7 +43,7 @@ START_TEST(every_form_is_read)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof forms / sizeof forms[0]; i++) {
+    for (size_t i = 0; i < countof(forms); i++) {
         const struct form *form = &forms[i];
         struct quorum_set set;
         struct error err = {0};
@@ -84,7 +85,7 @@ START_TEST(what_postgresql_refuses_is_refused)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         struct quorum_set set = {.k = 77};
         struct error err = {0};
         ck_assert_msg(quorum_parse(arena, wrong[i].setting, &set, &err) == STATUS_INVALID,
@@ -122,7 +123,7 @@ START_TEST(enough_members_are_asked_for)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
-    for (size_t i = 0; i < sizeof sums / sizeof sums[0]; i++) {
+    for (size_t i = 0; i < countof(sums); i++) {
         struct quorum_set set;
         ck_assert_int_eq(quorum_parse(arena, sums[i].setting, &set, NULL), STATUS_OK);
         ck_assert_msg(quorum_size(&set, sums[i].primary) == sums[i].size, "size of '%s'",

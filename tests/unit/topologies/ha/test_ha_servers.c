@@ -96,11 +96,10 @@ static void answer_route(struct cluster_request *request)
     json_decref(request->params);
 }
 
-void cluster_call_all(struct cluster *cluster, struct cluster_request *requests, size_t count)
+void cluster_call_all(struct cluster *, struct cluster_request *requests, size_t count)
 {
     int fds[SERVERS + 2];
 
-    (void) cluster;
     ck_assert_uint_le(count, SERVERS + 2);
     for (size_t i = 0; i < count; i++)
         fds[i] = server_of(requests[i].node) < SERVERS ? begin_request(&requests[i]) : -1;
@@ -130,10 +129,9 @@ enum status cluster_call(struct cluster *cluster, const char *node, const char *
     return request.status;
 }
 
-enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), void *argument,
+enum status cluster_wait(struct cluster *, bool (*done)(void *argument), void *argument,
                          int64_t deadline_ns, struct error *err)
 {
-    (void) cluster;
     while (!done(argument)) {
         if (deadline_passed(deadline_ns))
             return error_set(err, STATUS_TIMEOUT, "timed out");
@@ -142,55 +140,45 @@ enum status cluster_wait(struct cluster *cluster, bool (*done)(void *argument), 
     return STATUS_OK;
 }
 
-void cluster_post(struct cluster *cluster, const char *node, const char *method, json_t *params,
-                  int64_t timeout_ms,
-                  void (*done)(void *, enum status, const json_t *, const struct error *),
-                  void *argument)
+void cluster_post(struct cluster *, const char *node, const char *method, json_t *, int64_t,
+                  void (*)(void *, enum status, const json_t *, const struct error *), void *)
 {
-    (void) cluster, (void) params, (void) timeout_ms, (void) done, (void) argument;
     ck_abort_msg("the runbook posts %s to %s", method, node);
 }
 
-const char *cluster_address(const struct cluster *cluster, const char *node)
+const char *cluster_address(const struct cluster *, const char *node)
 {
-    (void) cluster;
     return topology_node(&topology, node)->address;
 }
 
-bool cluster_connected(const struct cluster *cluster, const char *node)
+bool cluster_connected(const struct cluster *, const char *)
 {
-    (void) cluster;
-    (void) node;
     return true;
 }
 
-const char *cluster_run(const struct cluster *cluster)
+const char *cluster_run(const struct cluster *)
 {
-    (void) cluster;
     return "run-1";
 }
 
-struct loop *cluster_loop(struct cluster *cluster)
+struct loop *cluster_loop(struct cluster *)
 {
-    (void) cluster;
     return NULL; /* only fence scripts use it */
 }
 
 /* ---- the scene ---- */
 
-static void note_event(void *argument, const char *event, const char *node, json_t *details)
+static void note_event(void *, const char *event, const char *node, json_t *details)
 {
-    (void) argument;
     buffer_printf(&story, "%s %s %s %s\n", event, node, json_text(details, "how", ""),
                   json_text(details, "text", ""));
     json_decref(details);
 }
 
-static int64_t last_ack(void *argument)
+static int64_t last_ack(void *)
 {
     static int64_t last_ns;
 
-    (void) argument;
     if (!writers_hang && route != NULL)
         last_ns = clock_boot_ns();
     return last_ns;

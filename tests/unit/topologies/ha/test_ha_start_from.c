@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Which data `recover` calls the last copy, and what --start-from may replace without consent. */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
@@ -72,7 +73,7 @@ START_TEST(only_consent_replaces_data_that_may_be_newer)
                  {"PDE", REFUSED, REFUSED},
                  {"DEE", REFUSED, REFUSED}};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         ck_assert_msg(start_from_first(cases[i].members, false) == cases[i].plain &&
                           start_from_first(cases[i].members, true) == cases[i].with_consent,
                       "%s", cases[i].members);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What the members say, read into one state; health in words; `observe`, which only looks. */
+#include <stdcountof.h>
+
 #include "lib/base/owned.h"
 #include "tests/support/postgres/state_reply.h"
 #include "tests/support/sim/ha_scene.h"
@@ -181,10 +183,10 @@ START_TEST(a_server_that_answered_must_have_said_everything)
         "data_exists", "settings",          "data_checksums",
         "hot_standby", "primary_slot_name", "recovery_min_apply_delay"};
 
-    for (size_t i = 0; i < sizeof keys / sizeof keys[0]; i++) {
+    for (size_t i = 0; i < countof(keys); i++) {
         json_t *values[] = {NULL, json_null(), json_real(1.5)};
 
-        for (size_t j = 0; j < sizeof values / sizeof values[0]; j++) {
+        for (size_t j = 0; j < countof(values); j++) {
             json_t *reply = model_state(model_at("n2"));
             json_t *holder = json_object_get(reply, keys[i]) != NULL
                                  ? reply
@@ -335,9 +337,8 @@ START_TEST(a_standby_that_receives_nothing_has_not_recovered)
 }
 END_TEST
 
-static void write_ahead_of_standbys(void *argument)
+static void write_ahead_of_standbys(void *)
 {
-    (void) argument;
     model_flow();
     model[0].lsn += 0x100;
 }

@@ -11,9 +11,8 @@ enum { FOR_EVER_S = 5000 };
 
 static char shown[100];
 
-static void show(void *argument, const char *node, const char *text)
+static void show(void *, const char *node, const char *text)
 {
-    (void) argument;
     snprintf(shown, sizeof shown, "%s: %s", node, text);
 }
 
@@ -56,9 +55,8 @@ static void catches_up_in_200_s(struct ha_member *member, unsigned s)
     replay_to(member, FIRST_LSN + 200 * MIB * s - 100 * MIB * (200 - MIN(s, 200)));
 }
 
-static void is_held_by_a_query(struct ha_member *member, unsigned s)
+static void is_held_by_a_query(struct ha_member *member, unsigned)
 {
-    (void) s;
     replay_to(member, FIRST_LSN - MIB);
     member->server.conflict_ms.value = 30000;
 }

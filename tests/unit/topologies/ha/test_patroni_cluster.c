@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What Patroni's answers to GET /cluster and POST /switchover mean. */
+#include <stdcountof.h>
+
 #include "tests/support/suite.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
 #include "topologies/ha/patroni/patroni_calls.h"
@@ -86,7 +88,7 @@ START_TEST(a_member_outside_the_topology_must_not_be_promotable)
     };
 
     add_member(cluster, "reports", "replica");
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         change_member(cluster, 3, cases[i].change);
         ck_assert_msg(match() == cases[i].status, "%s", cases[i].change);
     }
@@ -117,7 +119,7 @@ START_TEST(every_member_must_run)
                                          "restarting", "creating replica", "in archive recovery"};
 
     for (size_t member = 0; member < 3; member++) {
-        for (size_t i = 0; i < sizeof states / sizeof states[0]; i++) {
+        for (size_t i = 0; i < countof(states); i++) {
             change_member(cluster, member, arena_printf(arena, "{'state':'%s'}", states[i]));
             ck_assert_pstr_eq(problem(), arena_printf(arena, "%s: Patroni reports it as %s",
                                                       nodes[member].name, states[i]));
@@ -137,7 +139,7 @@ START_TEST(in_quorum_mode_every_eligible_standby_must_be_in_the_quorum)
 
     change_member(cluster, 2, "{'role':'replica','tags':{'noloadbalance':true}}");
     ck_assert_pstr_eq(problem(), "Patroni has made 1 of 2 standbys synchronous");
-    for (size_t i = 0; i < sizeof excuses / sizeof excuses[0]; i++) {
+    for (size_t i = 0; i < countof(excuses); i++) {
         change_member(cluster, 2, arena_printf(arena, "{'tags':{%s}}", excuses[i]));
         ck_assert_msg(problem() == NULL, "%s: %s", excuses[i], problem());
     }
@@ -203,7 +205,7 @@ START_TEST(a_refusal_differs_from_an_unclear_answer)
         {200, STATUS_TIMEOUT, "", false},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         ck_assert_ptr_null(switched(cases[i].code, cases[i].body));
         ck_assert_msg(err.code == cases[i].status, "%s", err.message);
         assert_contains(err.message, arena_printf(arena, "%d: %s", cases[i].code, cases[i].body));

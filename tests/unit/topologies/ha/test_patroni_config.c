@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* Patroni's settings as they are in effect, the predicted failover times, and the advice. */
+#include <stdcountof.h>
 #include <stdlib.h>
 
 #include "tests/support/suite.h"
@@ -76,7 +77,7 @@ START_TEST(numbers_and_flags_may_be_quoted)
     ck_assert_int_eq(config_of("'ttl':'45'").ttl, 45);
     ck_assert_int_eq(config_of("'ttl':45.9").ttl, 45);
     ck_assert_int_eq(config_of("'synchronous_node_count':'2'").synchronous_node_count, 2);
-    for (size_t i = 0; i < 2 * sizeof on / sizeof on[0]; i++) {
+    for (size_t i = 0; i < 2 * countof(on); i++) {
         bool wanted = i % 2 == 0;
         const char *value = wanted ? on[i / 2] : off[i / 2];
         const struct patroni_config config = config_of(arena_printf(
@@ -159,7 +160,7 @@ START_TEST(each_failure_has_its_phases)
     static const enum fault_failure expiring[] = {FAILURE_NODE, FAILURE_HANG, FAILURE_MANAGER,
                                                   FAILURE_DCS_LINK};
 
-    for (size_t i = 0; i < sizeof expiring / sizeof expiring[0]; i++)
+    for (size_t i = 0; i < countof(expiring); i++)
         ck_assert_str_eq(phases_of(LAB, expiring[i]), "expire elect promote sync route reconnect");
     ck_assert_str_eq(phases_of(LAB, FAILURE_SWITCHOVER),
                      "expire elect promote sync route reconnect");

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What the Patroni driver learns before a run, and what it refuses. */
+#include <stdcountof.h>
+
 #include "tests/support/sim/ha_scene.h"
 #include "tests/unit/topologies/ha/patroni_answers.h"
 
@@ -107,7 +109,7 @@ START_TEST(any_missing_answer_is_refused)
 {
     static const char *const paths[] = {"/config", "/cluster", "/patroni"};
 
-    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+    for (size_t i = 0; i < countof(paths); i++) {
         json_t *kept = json_incref(json_object_get(answers[2], paths[i]));
 
         json_object_del(answers[2], paths[i]);

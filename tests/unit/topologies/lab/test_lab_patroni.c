@@ -2,6 +2,7 @@
 /* tier: fast */
 /* Labs with Patroni: where etcd and HAProxy run, and the files that these programs are given. */
 #include <glob.h>
+#include <stdcountof.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -203,7 +204,7 @@ START_TEST(mistakes_are_named)
     struct lab_spec *spec = NULL;
     struct error err = {0};
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         errors = (struct yaml_errors){.arena = arena};
         ck_assert_int_eq(lab_spec_load(arena, lab_file(cases[i][0], cases[i][1]),
                                        (struct lab_choice){0}, &spec, &errors, NULL),
@@ -234,7 +235,7 @@ START_TEST(the_synchronous_mode_follows_the_promise_unless_the_file_sets_it)
         {"ha: {settings: {synchronous_mode_strict: off}}", PATRONI_SYNC_QUORUM, false, 2},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         const struct lab_spec *spec = load(lab_file(cases[i].sections, THREE CLIENT), "patroni");
         const struct patroni_config config = config_of(spec);
 
@@ -327,8 +328,8 @@ int main(void)
     const TTest *const programs[] = {haproxy_accepts_its_configuration,
                                      patroni_accepts_its_configuration};
 
-    return run_suite("lab_patroni", 20, setup, teardown, tests, sizeof tests / sizeof tests[0]) |
+    return run_suite("lab_patroni", 20, setup, teardown, tests, countof(tests)) |
            run_suite_unless(geteuid() != 0 ? "a network namespace needs root" : NULL,
                             "lab_patroni_programs", 60, setup, teardown, programs,
-                            sizeof programs / sizeof programs[0]);
+                            countof(programs));
 }

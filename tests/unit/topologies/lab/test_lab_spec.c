@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 #include <glob.h>
+#include <stdcountof.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -116,7 +117,7 @@ START_TEST(a_chosen_version_drops_the_programs_of_another)
     struct error err = {0};
 
     ck_assert_int_eq(load("{version: 17, bin: /opt/17/bin}", GOOD_NODES, &spec), STATUS_OK);
-    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+    for (size_t i = 0; i < countof(wrong); i++) {
         ck_assert_int_eq(lab_postgres_choose(arena, spec, wrong[i], &err), STATUS_INVALID);
         ck_assert_ptr_nonnull(strstr(err.message, "version 13 or later"));
     }
@@ -270,7 +271,7 @@ START_TEST(a_link_is_a_throughput_or_a_size)
     } rows[] = {{"25MiB", 25 << 20}, {"25MB/s", 25 << 20}, {"100Mbit/s", 12500000}};
     struct lab_spec *spec = NULL;
 
-    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+    for (size_t i = 0; i < countof(rows); i++) {
         ck_assert_int_eq(load("{version: 15}", arena_printf(arena, node, rows[i].text), &spec),
                          STATUS_OK);
         ck_assert_int_eq(lab_spec_node(spec, "c2")->link_rate, rows[i].rate);
@@ -343,7 +344,7 @@ int main(void)
     tcase_add_test(cases, a_pooler_comes_only_when_asked_for);
     tcase_add_test(cases, addresses_follow_roles);
     tcase_add_test(cases, another_name_can_be_given);
-    tcase_add_loop_test(cases, what_is_wrong_is_said, 0, sizeof(wrong) / sizeof(wrong[0]));
+    tcase_add_loop_test(cases, what_is_wrong_is_said, 0, countof(wrong));
     tcase_add_test(cases, a_link_is_a_throughput_or_a_size);
     tcase_add_test(cases, all_errors_are_said_at_once);
     tcase_add_test(cases, too_little_room_is_refused_with_figures);

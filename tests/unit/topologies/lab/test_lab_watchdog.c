@@ -6,6 +6,7 @@
  */
 #include <fcntl.h>
 #include <sched.h>
+#include <stdcountof.h>
 #include <sys/mman.h>
 #include <sys/mount.h>
 #include <sys/reboot.h>
@@ -111,5 +112,5 @@ int main(void)
         the_magic_close_disarms_it_until_the_next_keepalive, a_patroni_that_dies_leaves_it_armed};
 
     return run_suite_unless(geteuid() != 0 ? "a mount namespace needs root" : NULL, "lab_watchdog",
-                            10, setup, teardown, tests, sizeof tests / sizeof tests[0]);
+                            10, setup, teardown, tests, countof(tests));
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -66,7 +67,7 @@ START_TEST(the_first_matching_rule_decides)
         {"host all /^x .example.com - reject;" ANYONE, true},
     };
 
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+    for (size_t i = 0; i < countof(cases); i++)
         ck_assert_msg(
             admits(cases[i].rules,
                    (struct hba_login){.user = "load", .database = "db", .address = "10.0.0.7"}) ==

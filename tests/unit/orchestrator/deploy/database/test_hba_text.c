@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
+#include <stdcountof.h>
 #include <string.h>
 
 #include "lib/data/json.h"
@@ -10,7 +11,6 @@
 #define ONE "local postgres admin scram-sha-256 " HBA_MARK
 #define TWO "host \"it's\" load ::1/128 scram-sha-256 " HBA_MARK
 #define TWO_IN_YAML "'host \"it''s\" load ::1/128 scram-sha-256 " HBA_MARK "'"
-#define COUNT(array) (sizeof(array) / sizeof *(array))
 
 static struct arena *arena;
 static json_t *none, *one, *both;
@@ -44,7 +44,7 @@ START_TEST(conf_gets_its_rules_first_and_is_restored)
                                         "local all all peer\r\n\r\n", "include other.conf",
                                         "# \xe9\nhost all \\\n  all all reject\n"};
 
-    for (size_t i = 0; i < COUNT(texts); i++) {
+    for (size_t i = 0; i < countof(texts); i++) {
         const char *edited = hba_conf_edit(arena, texts[i], both);
 
         ck_assert_str_eq(edited, arena_printf(arena, ONE "\n" TWO "\n%s", texts[i]));
@@ -85,7 +85,7 @@ START_TEST(yaml_keeps_its_layout_and_is_restored)
          "\"b\",\n  ]\n"},
     };
 
-    for (size_t i = 0; i < COUNT(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         const char *text = arena_printf(arena, "%s%s", cases[i].before, cases[i].after);
         const char *edited = yaml(text, both);
 
@@ -126,7 +126,7 @@ START_TEST(yaml_is_refused_without_a_list_of_its_own)
         {"", "not valid"},
     };
 
-    for (size_t i = 0; i < COUNT(cases); i++) {
+    for (size_t i = 0; i < countof(cases); i++) {
         struct error err = {0};
         const char *edited = NULL;
 
