@@ -13,7 +13,6 @@
 #include <stddef.h>
 
 #include "lib/base/error.h"
-#include "lib/data/list.h"
 
 struct arena;
 
