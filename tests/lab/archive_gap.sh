@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 90 s
+# takes: 100 s
 # A segment vanishes from the archive during a profile. If a member still has it, the profile fills the gap and passes with a
 # warning; if none has, it fails and names the run.
 . tests/support/lab.sh "$1" "t-gap-$$"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 100 s
+# takes: 130 s
 # limit: 7200 s
 # A scenario or profile does an application no harm (tests/support/bystander.sh), whatever its verdict is. Without a name, this runs
 # volume-erased on volumes of 1 GiB, which must pass, and warn of the WAL that a real loss would have taken.

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 1200 s
+# takes: 1600 s
 # limit: 3600 s
 # The orchestrator or the agent is killed at each step of volume-erased, on volumes without room for two copies. `ordeal recover RUN`
 # then leaves a healthy cluster, and in the end the application has come to no harm (tests/support/bystander.sh).

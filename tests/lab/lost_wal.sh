@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 240 s
+# takes: 150 s
 # The warning of volume-erased is true, and so are its remedies. The primary is really lost here, and Ordeal saves nothing.
 . tests/support/lab.sh "$1" "t-lost-wal-$$"
 . tests/support/bystander.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 80 s
+# takes: 100 s
 # One failover under Patroni, measured through HAProxy: the leader's node is lost.
 . tests/support/lab.sh "$1" "t-patroni-$$"
 . tests/support/patroni.sh

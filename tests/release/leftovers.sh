@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: unit
+# takes: 12 s
 # tests/run fails a test that leaves a daemon behind, and kills the daemon with its children. It accepts
 # a process that is about to end, and keeps the status of a test that leaves nothing.
 set -euo pipefail

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 55 s
+# takes: 80 s
 # An ordinary user's cluster refuses the faults that need root, undoes a freeze after the agent and
 # `ordeal` are killed, fails over, restores its archive, and leaves nothing behind.
 . tests/support/ordinary_user.sh "$1"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 30 s
+# takes: 40 s
 # A failover by disk and DNS, on a server that refuses the WAL functions.
 . tests/support/url.sh "$1"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 20 s
+# takes: 40 s
 # A fault that a node cannot do is refused, and an undo that keeps failing can be given up. The
 # client node loses its cgroup hierarchies, in its own mount namespace.
 . tests/support/loopback_cluster.sh "$@"

@@ -1,7 +1,7 @@
 #!/bin/bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 20 s
+# takes: 30 s
 # HAProxy leads to PgBouncer on the primary, which has its own lists and uses the server's socket.
 # shellcheck disable=SC2317 # cases are called through check
 # shellcheck source=tests/support/deploy_hosts.sh
