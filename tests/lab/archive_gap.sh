@@ -9,7 +9,8 @@
 
 tool=wal-g
 command -v $tool >/dev/null || tool=pgbackrest
-sed "s#TOOL#$tool#; s#PROGRAM#$(command -v $tool)#" "$work/lab.yaml" >"$work/now.yaml"
+# The standbys must still have the segment when the profile ends.
+sed "s#TOOL#$tool#; s#PROGRAM#$(command -v $tool)#; s/settings: {/& wal_keep_size: 512MB,/" "$work/lab.yaml" >"$work/now.yaml"
 lab_up -t "$work/now.yaml"
 scenario 'pause: 10s'
 sed -i 's/^checks:.*/checks: { durability: {} }/; s/settle: 8s/settle: 0s/' "$work/scenario.yaml"

@@ -20,6 +20,8 @@ case_killed() { # VICTIM
     local step run node
     for step in ${STEPS-$steps}; do
         run=$work/$1-$step
+        # After a crash, PostgreSQL may ignore archive_timeout until its next checkpoint.
+        sql "$(primary)" 'SELECT pg_switch_wal()' >/dev/null
         until_ok 30 has_backlog
         killed_at "$1" "$step" volume_erased "$run"
         until_ok 90 is_idle

@@ -58,7 +58,7 @@ delay_archiver() {
 commit_forever() {
     local hosts
     hosts=$(sed -nE 's/.* address: ([0-9.]+),.*roles: \[database.*/\1/p' "$topology" | paste -sd ,)
-    while [ -d "$work" ] && [ ! -e "$work/stop" ]; do
+    while kill -0 $$ && [ ! -e "$work/stop" ]; do
         nsenter "--net=$(topology_value network-namespace)" psql -XAtq "host=$hosts dbname=shop user=shop password=shop \
             target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=4000 keepalives_idle=2 keepalives_interval=1" \
             <<<'INSERT INTO orders DEFAULT VALUES RETURNING id \watch 0.1' >>"$work/acknowledged" 2>>"$work/shop.log" &
