@@ -123,12 +123,13 @@ static struct engine *add_engine(struct arena *arena, struct dry_runner *runner,
     struct engine *engine =
         engine_new(memcpy(arena_alloc(arena, sizeof *options), options, sizeof *options));
 
-    if (!runner->aloud) {
-        progress_free(engine->progress);
-        engine->progress = progress_new(
-            runner->nowhere, &(struct progress_options){.scenario = options->scenario->name,
-                                                        .directory = options->folder});
-    }
+    progress_free(engine->progress);
+    engine->progress = progress_new(runner->aloud ? stderr : runner->nowhere,
+                                    &(struct progress_options){.scenario = options->scenario->name,
+                                                               .directory = "dry run",
+                                                               .position = options->position,
+                                                               .count = options->count,
+                                                               .verbose = options->verbose});
     if (runner->connected != NULL) {
         engine->cluster = engine->ha.cluster = runner->connected->cluster;
         memcpy(engine->run, runner->connected->run, sizeof engine->run);
