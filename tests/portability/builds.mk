@@ -8,7 +8,7 @@ ARM64_FOLDER := /var/cache/ordeal/debian-arm64-libraries
 OLDEST_FOLDER := /var/cache/ordeal/debian-11-libraries
 OLDEST_TOOLS_FOLDER := /var/cache/ordeal/oldest-tools
 
-.PHONY: arm64 oldest
+.PHONY: arm64 oldest oldest-tools
 
 # $(call pkg_config_in,DIRECTORY,TRIPLET)
 pkg_config_in = env PKG_CONFIG_PATH= PKG_CONFIG_SYSROOT_DIR=$(1) \
@@ -27,9 +27,11 @@ OLDEST_LIBC := $(OLDEST_TOOLS_FOLDER)/x86_64-conda-linux-gnu/sysroot/lib64
 OLDEST_PATH := $(OLDEST_LIBC) $(OLDEST_FOLDER)/usr/lib/x86_64-linux-gnu $(OLDEST_FOLDER)/lib/x86_64-linux-gnu \
 	$(OLDEST_TOOLS_FOLDER)/lib
 
-oldest:
-	@PACKAGES="$(PACKAGES_BUILD)" scripts/install-packages
+oldest-tools:
 	@tests/portability/install-tools $(OLDEST_TOOLS_FOLDER) $(OLDEST_TOOLS)
+
+oldest: oldest-tools
+	@PACKAGES="$(PACKAGES_BUILD)" scripts/install-packages
 	@EXCLUDE='libc6 libc6-dev linux-libc-dev libssl-dev' \
 		tests/portability/unpack-packages $(OLDEST_FOLDER) $(OLDEST_RELEASE) amd64 $(TARGET_LIBRARIES)
 	@ln -sf $(OLDEST_TOOLS_FOLDER)/lib/pkgconfig/*ssl.pc $(OLDEST_TOOLS_FOLDER)/lib/pkgconfig/libcrypto.pc \

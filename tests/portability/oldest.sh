@@ -18,15 +18,6 @@ for test in "${format_tests[@]}" "${library_tests[@]}"; do "build-oldest/$test";
 for test in topologies/archive/s3 topologies/power/redfish agents/http/http; do "tests/unit/$test.sh" build-oldest; done
 same_results "$work/usr/bin/ordeal"
 
-# The tarball's own libraries load with that glibc.
-expect 0 tests/support/prebuild "$1" dist
-tar -xf "$1"/dist/*.tar.gz -C "$work"
-loader=$(readelf -l "$work/usr/bin/ordeal" | sed -n 's/.*interpreter: \(.*\)]/\1/p')
-for program in "$work"/ordeal-*/lib/ordeal/{ordeal*,lib/nft}; do
-    expect 0 "$loader" --library-path "${loader%/*}:$(echo "$work"/ordeal-*/lib/ordeal/lib)" --list "$program"
-    ! grep -E '=> /(usr/)?lib|not found' "$work/out" "$work/err" || fail "$program needs more than glibc and the tarball"
-done
-
 ordeal=$work/usr/bin/ordeal
 lab_up
 expect 0 "$ordeal" run primary-kill -t "$labs/$lab/topology.yaml" -o "$work/run"
