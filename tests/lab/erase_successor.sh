@@ -44,8 +44,8 @@ case_not_promoted() {
     configure maximum_lag_on_failover=-1000000000 # every standby lags by more
     until_ok 120 grep -q '"fault.undone"' "$work/stuck/journal.ndjson"
     files_are_back "$old"
-    # It has the most WAL, and wins the election if it takes part. Otherwise pg_rewind would remove its own files.
-    until_ok 60 sql "$old" 'SELECT 1'
+    # If it now loses the election, Patroni rewinds it, and pg_rewind removes its own files.
+    on "$old" tar -C "$pg_data" -cf "$pg_data.tar" "key-of-$old" "scripts/$old"
     configure maximum_lag_on_failover=null
     code=0
     wait $! || code=$?
@@ -53,7 +53,7 @@ case_not_promoted() {
     [ "$code" = 1 ] || fail "exit code $code"
     reported "$work/stuck" "$old.*got its old data back"
     until_ok 60 has_roles Quorum
-    [ "$(leader)" = "$old" ] || fail "$old is not the leader again"
+    on "$old" tar -C "$pg_data" -xpf "$pg_data.tar"
 }
 
 case_behind() {
