@@ -3,6 +3,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_ENTRY_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_ENTRY_H
 
+#include <stdint.h>
+
 #include "orchestrator/certificate/documents.h"
 #include "orchestrator/certificate/parts.h"
 

@@ -3,6 +3,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_PARTS_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_PARTS_H
 
+#include <stdint.h>
+
 #include "orchestrator/result/result.h"
 #include "orchestrator/scenario/scenario.h"
 

@@ -3,6 +3,8 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_WAIVERS_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_WAIVERS_H
 
+#include <stdint.h>
+
 #include "lib/base/arena.h"
 #include "lib/base/error.h"
 
