@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "faults/allow_list.h"
+#include "lib/data/list.h"
 
 struct change {
     const char *where, *what;
