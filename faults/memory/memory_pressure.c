@@ -38,9 +38,8 @@ enum {
     LEVEL_MS = 1000    /* after the ramp, where memory in use is what counts */
 };
 
-static constexpr int64_t HEADROOM_BYTES = INT64_C(256) << 20;
-static constexpr int64_t LEAST_SWAP_BYTES = INT64_C(64)
-                                            << 20;      /* less is no protection from an OOM kill */
+static constexpr int64_t HEADROOM_BYTES = 256 << 20;
+static constexpr int64_t LEAST_SWAP_BYTES = 64 << 20;   /* less is no protection from an OOM kill */
 static constexpr double SMALL_BYTES = 0x1p31;           /* any ramp can allocate this much */
 static constexpr double ALLOCATION_RATE = 200 * 0x1p20; /* bytes a second, on a busy host */
 
@@ -93,11 +92,10 @@ static const struct set_point set_points[] = {
     {"host-swap-in", MEASURE_HOST_SWAP_IN, PRESSURE_FLOW, 0.2},
     {"until", MEASURE_OOM_KILLS, PRESSURE_LEVEL, 0},
 };
-enum { SET_POINTS = countof(set_points) };
 
 static const struct set_point *find_set_point(const char *name)
 {
-    for (size_t i = 0; i < SET_POINTS; i++)
+    for (size_t i = 0; i < countof(set_points); i++)
         if (strcmp(set_points[i].name, name) == 0)
             return &set_points[i];
     return NULL;
@@ -124,7 +122,7 @@ static const struct set_point *given_set_point(const struct fault_params *params
 {
     size_t i = 0;
 
-    while (i < SET_POINTS - 1 && !given_value(params, &set_points[i]).known)
+    while (i < countof(set_points) - 1 && !given_value(params, &set_points[i]).known)
         i++;
     return &set_points[i];
 }
@@ -157,7 +155,7 @@ static enum status validate(const struct fault_params *params, struct error *err
     size_t count = 0;
     double ignored;
 
-    for (size_t i = 0; i < SET_POINTS; i++)
+    for (size_t i = 0; i < countof(set_points); i++)
         count += given_value(params, &set_points[i]).known;
     if (count == 1)
         return usage == NULL ? STATUS_OK : read_usage(usage, INT64_MAX, &ignored, err);

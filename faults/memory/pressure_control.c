@@ -6,8 +6,8 @@
 static constexpr double SECOND = 1e9;
 static constexpr double MIB = 0x1p20;
 static constexpr double SHARE_LEFT = 0.015; /* of the limit, to those who are squeezed */
-static constexpr double MOST_LEFT =
-    64 * MIB; /* well below the room under a limit that the fault sets */
+/* Well below the room under a limit that the fault sets. */
+static constexpr double MOST_LEFT = 64 * MIB;
 
 static double clamp(double value, double least, double most)
 {
@@ -69,8 +69,8 @@ static int64_t step_flow(struct pressure_control *control, const struct pressure
 
 /* Bytes a second. */
 static constexpr double SWAP_OUT_RATE = 64 * MIB; /* that a modest disk writes */
-static constexpr double LEAST_GROWTH =
-    16 * MIB; /* other processes of the cgroup may be swapped out first */
+/* Other processes of the cgroup may be swapped out first. */
+static constexpr double LEAST_GROWTH = 16 * MIB;
 static constexpr double TOUCH_RATE = 1024 * MIB;
 
 double pressure_evict_target(double share, double swapped_bytes, double swappable_bytes,

@@ -29,7 +29,7 @@ enum status hierarchies_for(const char *path, struct hierarchies *ret_found, str
 /* By the name that callers use; "" when it is not mounted. On version 2 there is one for all. */
 const char *hierarchy_root(const struct hierarchies *found, const char *controller);
 /* Is that controller among the names in a list "cpu,cpuacct"? */
-bool hierarchy_listed(const char *list, const char *name);
+bool hierarchy_listed(const char *options, const char *name);
 
 void hierarchy_file(char text[HIERARCHY_PATH * 2], const char *root, const char *path,
                     const char *file);

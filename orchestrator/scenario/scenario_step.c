@@ -23,8 +23,8 @@ enum { STEPS_MAX = 200, NODES_PARAMS_MAX = 4, WORDS_MAX = 200 };
 
 static constexpr int HOLD_MIN_MS = 100;
 static constexpr int HOLD_MAX_MS = 86400000;
-static constexpr int OFFSET_MAX_DAYS =
-    365; /* above the longest method, whose replay has offsets for all steps */
+/* Above the longest method, whose replay has offsets for all steps. */
+static constexpr int OFFSET_MAX_DAYS = 365;
 
 struct step_fields {
     const char *name, *fault, *action, *power, *at, *after, *with_step, *or_at, *only_if, *until;

@@ -93,8 +93,8 @@ struct second_writer second_writer_find(struct analysis *analysis, const struct 
 
     EACH (node, *watch)
         add_gaps(&all_gaps, node);
-    for (uint16_t i = 0; i < watch->count; i++)
-        possible[i] = could_write(analysis, watch, i, &all_gaps);
+    for (size_t i = 0; i < watch->count; i++)
+        possible[i] = could_write(analysis, watch, (uint16_t) i, &all_gaps);
     for (size_t i = 0; i < watch->count; i++)
         for (size_t j = 0; j < watch->count; j++) {
             struct periods both = periods_common(&possible[i], &possible[j]);

@@ -4,7 +4,6 @@
  * Gaps in the direct probes, and the evidence that closes them. In most tests the workers stall
  * from 8.5 to 9.2 s. n2 is the primary and n1 is known to be in recovery, so all depends on n3.
  */
-#include <check.h>
 #include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
