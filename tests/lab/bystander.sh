@@ -3,6 +3,7 @@
 # tier: fast
 # takes: 130 s
 # limit: 7200 s
+# alone: the run is inconclusive if other labs hold up its commits in the second before the fault
 # A scenario or profile does an application no harm (tests/support/bystander.sh), whatever its verdict is. Without a name, this runs
 # volume-erased on volumes of 1 GiB, which must pass, and warn of the WAL that a real loss would have taken.
 #

@@ -45,7 +45,8 @@ done
 before=$(tests/lint/base)
 echo 'not run: a rule' >apart.c
 commit
-! tests/lint/base advance && [ "$(tests/lint/base)" = "$before" ] || fail "the base advanced although a rule was not run"
+# tests/run would take that line for a skip of this test.
+! tests/lint/base advance >../out && [ "$(tests/lint/base)" = "$before" ] || fail "the base advanced although a rule was not run"
 echo wrong >apart.c
 commit
 ! tests/lint/base advance && [ "$(tests/lint/base)" = "$before" ] || fail "the base advanced over a finding"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: fast */
-/* takes: 70 s */
+/* takes: 180 s */
 /*
  * node.erase on a real standby, whose volume also holds a stopped cluster, an old archive and a
  * user's files. Its primary is on another file system. Some cases first exchange the two roles.
