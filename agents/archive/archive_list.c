@@ -200,7 +200,8 @@ static enum status read_listing(struct summary *summary, FILE *file, struct erro
     OWNED_MEMORY char *entry = NULL;
     size_t size = 0;
 
-    rewind(file);
+    if (fseek(file, 0, SEEK_SET) != 0)
+        return error_system(err, "could not read the listing");
     bool is_json = ungetc(getc(file), file) == '{';
     while (getdelim(&entry, &size, is_json ? '}' : '\n', file) > 0)
         if (!(is_json ? read_member : read_row)(summary, entry))

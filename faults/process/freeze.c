@@ -87,12 +87,12 @@ static enum status stop(const struct freeze *, struct process_id id, struct erro
 }
 
 enum status freeze_is_inside(struct arena *arena, const struct freeze *freeze, struct process_id id,
-                             bool *ret_done, struct error *err)
+                             bool *ret_inside, struct error *err)
 {
     const char *group = NULL;
 
     TRY(cgroup_of(arena, id.pid, &group, err));
-    *ret_done = strcmp(group, freeze->group) == 0;
+    *ret_inside = strcmp(group, freeze->group) == 0;
     return STATUS_OK;
 }
 

@@ -84,8 +84,8 @@ static bool recover_node(const struct undoing *self, const char *name, struct bo
 
     if (boots != NULL && (open || (reply != NULL && reply->undone.count > 0)) &&
         boots_await(boots, NULL, &error) == STATUS_OK && open)
-        status = undo_faults(self, name, &reply, &error);
-    if (status != STATUS_OK) {
+        (void) undo_faults(self, name, &reply, &error); /* a failure leaves no reply */
+    if (reply == NULL) {
         printf("%-12s NOT recovered: %s\n", name, error.message);
         return false;
     }

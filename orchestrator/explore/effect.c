@@ -2,6 +2,7 @@
 /* Sets of faults are bit masks of their indexes in the schedule, as for placement_radius(). */
 #include "orchestrator/explore/effect.h"
 
+#include <assert.h>
 #include <string.h>
 
 #include "topologies/ha/quorum.h"
@@ -72,6 +73,7 @@ static bool finds_server(const struct placement *placement, const struct schedul
             before &= ~(1U << i);
     if (node == placement->state->primary && may_fail_over(placement, before))
         return false;
+    assert(fault->moment != MOMENT_REJOIN || fault->other >= 0);
     if (fault->moment == MOMENT_REJOIN && schedule->items[fault->other].choice->fault->reversible)
         before &= ~(1U << fault->other);
     return condition_of(placement, before, node) != STANDBY_DOWN;

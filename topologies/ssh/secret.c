@@ -26,8 +26,8 @@ void secret_take_environment(void)
         if (value == NULL)
             continue;
         snprintf(secrets[i].value, SECRET_SIZE, "%.*s", (int) strcspn(value, "\r\n"), value);
-        unsetenv(secrets[i].variable);
         explicit_bzero(value, strlen(value)); /* /proc/PID/environ would still show it */
+        unsetenv(secrets[i].variable);
     }
 }
 

@@ -157,8 +157,10 @@ static enum status begin(struct rejoin *rejoin, const char *source, struct opt_i
     rejoin->stall_ms =
         (stall_ms.known ? stall_ms.value : deadline_left_ms(rejoin->call->deadline_ns)) / 3;
     TRY(postgres_require_host(rejoin->session, err));
-    if (postgres_is_blocked(rejoin->session))
-        return error_set(err, STATUS_EXISTS, "its erase allows no rebuild yet");
+    if (postgres_is_blocked(rejoin->session)) {
+        error_set(err, STATUS_EXISTS, "its erase allows no rebuild yet");
+        return STATUS_EXISTS;
+    }
     TRY(postgres_files_lock(rejoin->session, rejoin->call->deadline_ns, ret_lock, err));
     TRY(postgres_require_stopped(rejoin->session, err));
     TRY(postgres_lock_files_clear(rejoin->session, rejoin->call->deadline_ns, err));

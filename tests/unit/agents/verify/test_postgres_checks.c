@@ -280,7 +280,7 @@ START_TEST(test_amcheck_reports_progress_within_an_index)
                      STATUS_OK);
     work_report_to(-1);
     query(0, "DROP FUNCTION public.slow CASCADE");
-    rewind(reports);
+    ck_assert_int_eq(fseek(reports, 0, SEEK_SET), 0);
     for (char line[WORK_TEXT_SIZE]; fgets(line, sizeof line, reports) != NULL;)
         count += strstr(line, "things_slow") != NULL && strstr(line, "CPU time") != NULL;
     ck_assert_int_ge(count, 2);

@@ -115,8 +115,8 @@ END_TEST
 START_TEST(the_gate_goes_by_the_target_and_not_by_the_expectation)
 {
     static const char *const refused[] = {
-        "method: [{ fault: process.freeze, target: n1, with: { process: postmaster }, for: 1s,"
-        " expect: { failover: no } }]\n",
+        ("method: [{ fault: process.freeze, target: n1, with: { process: postmaster }, for: 1s,"
+         " expect: { failover: no } }]\n"),
         "method: [{ fault: process.kill, target: { role: any, process: postmaster } }]\n",
         "method: [{ fault: network.partition, target: { link: primary -> standby }, for: 1s }]\n",
         "method: [{ switchover: yes }]\n", MOVE};

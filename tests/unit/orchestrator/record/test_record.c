@@ -278,7 +278,7 @@ START_TEST(clock_of_a_rebooted_node)
 
     run_event(run, 7000, "clock",
               json_pack("{s:s, s:I, s:I}", "node", "n1", "offset_ns",
-                        (json_int_t) (-100 * NS_PER_SECOND), "error_ns", (json_int_t) 1000));
+                        (json_int_t) -100 * NS_PER_SECOND, "error_ns", (json_int_t) 1000));
     load();
     ck_assert_int_eq(record_client_ns(record, "n1", run_node_ns("n1", 5000), &ns, &error_ns, &err),
                      STATUS_OK);
