@@ -194,7 +194,9 @@ struct missing_wal missing_wal_find(struct arena *arena, const struct ha_member 
     EACH (range, listed) {
         mark_listed(&segments, primary, range);
         if (strchr(range->first, '.') != NULL)
-            json_object_setn_new(histories, range->first, strcspn(range->first, "."), json_true());
+            json_object_set_new(histories,
+                                arena_strndup(arena, range->first, strcspn(range->first, ".")),
+                                json_true());
     }
     add_segments(arena, &segments, primary, &missing);
     add_histories(arena, primary, end_lsn, (struct values){histories}, &missing);
