@@ -184,10 +184,10 @@ void rig_inject(struct guardian_connection *connection, const char *uid, int lea
 }
 
 /* The next `closed` line on the rig_watching connection. */
-struct end rig_await_end(void)
+const struct end *rig_await_end(void)
 {
     int64_t deadline_ns = deadline_in_ms(PATIENCE_MS);
-    struct end end;
+    static struct end end;
 
     for (;;) {
         char *text = rig_watching.input.length > 0 ? rig_watching.input.data : NULL;
@@ -197,7 +197,7 @@ struct end rig_await_end(void)
                                 &end.at_ns) == 4;
             buffer_consume(&rig_watching.input, (size_t) (stop + 1 - text));
             if (found)
-                return end;
+                return &end;
             continue;
         }
         struct pollfd fd = {.fd = rig_watching.fd, .events = POLLIN};

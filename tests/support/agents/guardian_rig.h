@@ -41,8 +41,8 @@ const char *rig_ask(struct guardian_connection *connection, const char *request,
 const char *rig_open(struct guardian_connection *connection, const char *uid, int lease_ms,
                      int hold_ms);
 void rig_inject(struct guardian_connection *connection, const char *uid, int lease_ms);
-/* The next `closed` line on the watching connection. */
-struct end rig_await_end(void);
+/* The next `closed` line on the watching connection; valid until the next call. */
+const struct end *rig_await_end(void);
 /* The line of a fault in `list`; false when it is not open. */
 bool rig_listed(const char *uid, struct guardian_record *ret_record);
 void rig_await_state(const char *uid, const char *state);

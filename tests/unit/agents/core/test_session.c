@@ -257,8 +257,8 @@ START_TEST(a_real_agent_accepts_what_a_topology_sends)
     static const char *const sections[] = {
         PATRONI, MANUAL, "",
         "archive: { tool: wal-g, program: /bin/wal-g, config: /etc/wal-g.json }\n",
-        "archive: { tool: pgbackrest, program: /bin/pgbackrest, config: /etc/pgbackrest.conf, "
-        "stanza: main }\n"};
+        ("archive: { tool: pgbackrest, program: /bin/pgbackrest, config: /etc/pgbackrest.conf, "
+         "stanza: main }\n")};
 
     agent_fixture_start();
     struct agent_peer *peer = agent_peer_new("control");

@@ -42,7 +42,7 @@ START_TEST(a_record_is_on_disk_before_the_answer)
     ASK(&connection, "", "injected f-1");
     rig_await_state("f-1", "injected");
     ASK(&connection, "", "close f-1 active");
-    struct end end = rig_await_end();
+    struct end end = *rig_await_end();
     ck_assert_str_eq(end.by, "agent");
     ck_assert_str_eq(end.state, "active");
     ck_assert_int_eq(rig_undos(NULL, 0), 0);
@@ -59,7 +59,7 @@ START_TEST(an_undo_gets_the_record_and_is_answered)
     ck_assert_int_eq(rig_undos(text, sizeof text), 1);
     ck_assert_str_eq(text, "{\"uid\":\"f-1\",\"run\":\"run-1\",\"fault\":\"test.fault\","
                            "\"hold_ms\":0}");
-    ck_assert_str_eq(rig_await_end().state, "absent");
+    ck_assert_str_eq(rig_await_end()->state, "absent");
     ASK(&connection, "guardian: no open fault f-1", "undo f-1");
 }
 END_TEST
@@ -179,7 +179,7 @@ START_TEST(a_lapsed_lease_is_undone_within_a_second)
 
     rig_inject(&connection, "f-1", SHORT_LEASE_MS);
     ck_assert(rig_listed("f-1", &record));
-    struct end end = rig_await_end();
+    struct end end = *rig_await_end();
     ck_assert_str_eq(end.by, "lease");
     int64_t late_ms = (end.at_ns - record.deadline_ns) / NS_PER_MS;
     printf("undone %" PRId64 " ms after the lease lapsed\n", late_ms);
@@ -202,7 +202,7 @@ START_TEST(a_renewed_lease_holds)
         poll(NULL, 0, SHORT_LEASE_MS / 6);
     }
     ASK(&connection, "", "renew-all another-run %d", LEASE_MS);
-    ck_assert_str_eq(rig_await_end().by, "lease");
+    ck_assert_str_eq(rig_await_end()->by, "lease");
 }
 END_TEST
 
@@ -259,7 +259,7 @@ START_TEST(a_dead_injector_is_undone)
 
     rig_await_file("opened");
     kill(pid, SIGKILL);
-    ck_assert_str_eq(rig_await_end().by, "death");
+    ck_assert_str_eq(rig_await_end()->by, "death");
     expect_killed(pid);
     ck_assert_int_eq(rig_undos(NULL, 0), 1);
 }
@@ -269,7 +269,7 @@ START_TEST(an_injector_that_lost_its_connection_is_killed_first)
 {
     pid_t pid = start_injector(LEASE_MS, true);
 
-    ck_assert_str_eq(rig_await_end().by, "death");
+    ck_assert_str_eq(rig_await_end()->by, "death");
     expect_killed(pid);
     ck_assert(!rig_has("too-early"));
 }
@@ -279,7 +279,7 @@ START_TEST(an_injector_that_outlasts_its_lease_is_killed_first)
 {
     pid_t pid = start_injector(SHORT_LEASE_MS, false);
 
-    ck_assert_str_eq(rig_await_end().by, "lease");
+    ck_assert_str_eq(rig_await_end()->by, "lease");
     expect_killed(pid);
     ck_assert(!rig_has("too-early"));
 }
@@ -291,7 +291,7 @@ START_TEST(an_injector_may_undo_its_own_fault)
 
     ck_assert_str_eq(rig_open(&connection, "f-1", LEASE_MS, 0), "");
     ASK(&connection, "", "undo f-1"); /* and this process lives */
-    ck_assert_str_eq(rig_await_end().by, "agent");
+    ck_assert_str_eq(rig_await_end()->by, "agent");
 }
 END_TEST
 

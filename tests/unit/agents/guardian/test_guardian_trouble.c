@@ -31,8 +31,8 @@ START_TEST(a_dead_agent_is_undone_and_replaced)
     rig_inject(&connection, "f-2", LEASE_MS);
     unlink(rig_path("agent"));
     ck_assert_int_eq(kill(agent, SIGKILL), 0);
-    ck_assert_str_eq(rig_await_end().by, "death");
-    ck_assert_str_eq(rig_await_end().by, "death");
+    ck_assert_str_eq(rig_await_end()->by, "death");
+    ck_assert_str_eq(rig_await_end()->by, "death");
     rig_await_file("agent");
     ck_assert_int_ne(rig_pid("agent"), agent);
 }
@@ -199,7 +199,7 @@ START_TEST(a_failing_undo_is_visible_and_tried_until_it_succeeds)
     ck_assert_str_eq(record.text, "it does not work");
     ASK(&connection, "guardian: 1 not undone; f-1: it does not work", "undo-all *");
     unlink(rig_path("fail"));
-    ck_assert_str_eq(rig_await_end().uid, "f-1"); /* nobody asked again */
+    ck_assert_str_eq(rig_await_end()->uid, "f-1"); /* nobody asked again */
     ck_assert_int_eq(rig_undos(NULL, 0), 1);
 }
 END_TEST
@@ -215,7 +215,7 @@ START_TEST(only_an_undo_that_has_failed_before_is_given_up)
     ASK(&connection, "", "give-up another-run");
     ck_assert(rig_listed("f-1", &record));
     ASK(&connection, "", "give-up *");
-    ck_assert_str_eq(rig_await_end().state, "given-up");
+    ck_assert_str_eq(rig_await_end()->state, "given-up");
     rig_stop(SIGKILL);
     rig_start();
     ck_assert(!rig_listed("f-1", &record));
@@ -231,7 +231,7 @@ START_TEST(an_undo_is_tried_once_more_before_it_is_given_up)
     ASK(&connection, "guardian: it does not work", "undo f-1");
     unlink(rig_path("fail"));
     ASK(&connection, "", "give-up *");
-    ck_assert_str_eq(rig_await_end().state, "absent");
+    ck_assert_str_eq(rig_await_end()->state, "absent");
 }
 END_TEST
 
@@ -247,7 +247,7 @@ START_TEST(an_undo_that_hangs_is_ended)
     ck_assert_int_ge(took_ms, UNDO_TIMEOUT_MS - 1);
     ck_assert_int_le(took_ms, UNDO_TIMEOUT_MS + 1000);
     unlink(rig_path("hang"));
-    ck_assert_str_eq(rig_await_end().uid, "f-1");
+    ck_assert_str_eq(rig_await_end()->uid, "f-1");
 }
 END_TEST
 
@@ -320,7 +320,7 @@ START_TEST(a_stopped_writer_holds_up_nobody_else)
     kill(writer, SIGCONT);
     rig_await_state("f-2", "armed");
     ASK(&stuck, "", "undo f-2"); /* reads the answer of `open` */
-    ck_assert_str_eq(rig_await_end().uid, "f-2");
+    ck_assert_str_eq(rig_await_end()->uid, "f-2");
 }
 END_TEST
 

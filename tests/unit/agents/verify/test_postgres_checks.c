@@ -120,8 +120,8 @@ START_TEST(test_preflight_finds_what_was_planted)
         "ALTER ROLE ordeal_load SET synchronous_commit = local",
         "ALTER ROLE ordeal_load IN DATABASE ordeal SET client_min_messages = error",
         "ALTER DATABASE ordeal SET synchronous_commit = off",
-        "CREATE FUNCTION public.careless() RETURNS int LANGUAGE sql SET synchronous_commit = off"
-        " AS 'SELECT 1'",
+        ("CREATE FUNCTION public.careless() RETURNS int LANGUAGE sql SET synchronous_commit = off"
+         " AS 'SELECT 1'"),
         "CREATE SCHEMA ordeal",
         "COMMENT ON SCHEMA ordeal IS 'ordeal run long-ago'",
     };

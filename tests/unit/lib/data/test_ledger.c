@@ -414,8 +414,8 @@ static const char *const malformed[] = {
     "ordeal-present-1 run=r node=n2 system=73 timeline=2 recovery=maybe lsn=0/0\nend tokens=0\n",
     "ordeal-present-1 run=r node=n2 system=73 timeline=2 recovery=no lsn=00\nend tokens=0\n",
     "ordeal-present-1 run=r node=n2 system=73 timeline=2 recovery=no lsn=0/x\nend tokens=0\n",
-    "ordeal-present-1 run=r node=n2 system=73 timeline=2 recovery=no lsn=0/123456789\nend "
-    "tokens=0\n",
+    ("ordeal-present-1 run=r node=n2 system=73 timeline=2 recovery=no lsn=0/123456789\nend "
+     "tokens=0\n"),
 };
 
 START_TEST(malformed_present_set)

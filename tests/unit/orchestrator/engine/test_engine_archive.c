@@ -111,8 +111,8 @@ START_TEST(a_later_run_takes_no_second_backup)
 {
     static const char *const scenarios[] = {
         ARCHIVE(""), RESTORE(""), RESTORE("max: 1m"),
-        "method: [{ fault: archive.command, target: primary, with: { kind: fail }, for: 1s }]\n"
-        "checks: { archive: {} }\n"};
+        ("method: [{ fault: archive.command, target: primary, with: { kind: fail }, for: 1s }]\n"
+         "checks: { archive: {} }\n")};
 
     for (size_t i = 0; i < countof(scenarios); i++) {
         prepare_later_run(scenarios[i], 2);
