@@ -255,7 +255,7 @@ static json_t *params_of(const char *sections)
 START_TEST(a_real_agent_accepts_what_a_topology_sends)
 {
     static const char *const sections[] = {
-        PATRONI, MANUAL, "",
+        (PATRONI), (MANUAL), "",
         "archive: { tool: wal-g, program: /bin/wal-g, config: /etc/wal-g.json }\n",
         ("archive: { tool: pgbackrest, program: /bin/pgbackrest, config: /etc/pgbackrest.conf, "
          "stanza: main }\n")};
