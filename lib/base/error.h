@@ -11,6 +11,9 @@
  *     if (thing_open(path, &thing, err) != STATUS_OK)
  *         return error_context(err, "preparing node %s", node);
  *
+ * The compiler reports a dropped status. To drop one on purpose, cast the call to void, and say
+ * why.
+ *
  * Messages are lower case, name the object and its value, and end without a full stop. Hints are
  * sentences that say what to do. A NULL error is allowed everywhere: the text is dropped.
  */
