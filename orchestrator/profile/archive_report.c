@@ -117,8 +117,8 @@ const char *archive_report_complete(struct arena *arena, const struct archive_re
             return NULL;
     if (report->first == NULL || report->last == NULL)
         return NULL;
-    return arena_printf(arena, "the archive has no WAL gap from %s to %s", report->first,
-                        report->last);
+    return arena_printf(arena, "the archive %shas no WAL gap from %s to %s",
+                        report->gaps.count > 0 ? "now " : "", report->first, report->last);
 }
 
 struct texts archive_report_lines(struct arena *arena, const struct archive_report *report)

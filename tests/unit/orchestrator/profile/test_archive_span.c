@@ -90,6 +90,9 @@ START_TEST(a_gap_is_filled_only_if_the_archive_has_it_afterward)
         SIM_RULE(.method = "archive.list", .skip = 1, .reply = stored ? COMPLETE : WITHOUT_8);
         ASSERT_CHECK(stored ? EXIT_PASS : EXIT_FAIL,
                      stored ? "filled it from pg_wal of n2" : "no member could fill it");
+        if (stored)
+            ck_assert_ptr_nonnull(
+                strstr(archive_report_complete(sim.arena, &span.report), "now has no WAL gap"));
         ASSERT_SENT(0, "archive.push", "{'node':'n3'}");
     }
 }
