@@ -50,7 +50,7 @@ static const char state_query[] =
     "'conflict_ms', (SELECT greatest(setting::int, 0) FROM pg_settings"
     " WHERE name = 'max_standby_streaming_delay' AND EXISTS (SELECT FROM pg_stat_activity"
     " WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%'"
-    " OR wait_event_type IN ('Lock', 'BufferPin')))),"
+    " OR wait_event_type = 'Lock' OR wait_event IN ('BufferPin', 'BufferCleanup')))),"
     "'current_lsn', CASE WHEN NOT r THEN pg_current_wal_lsn()::text END,"
     "'time', clock_timestamp()," /* not before the position: see
                                     orchestrator/engine/parts/archive.c */

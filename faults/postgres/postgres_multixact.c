@@ -102,7 +102,8 @@ static const char sample_sql[] =
     " (SELECT hits FROM slru WHERE name = 'multixactmember'),"
     " (SELECT count(*) FROM waits WHERE event LIKE 'MultiXact%'),"
     " (SELECT count(*) FROM waits WHERE type = 'Lock' AND event IN ('tuple', 'transactionid')),"
-    " (SELECT count(*) FROM waits WHERE event = 'BufferContent'),"
+    " (SELECT count(*) FROM waits WHERE event IN ('BufferContent'," /* from 19 on: */
+    " 'BufferShared', 'BufferShareExclusive', 'BufferExclusive')),"
     " (SELECT max(members) FROM sizes),"
     " (SELECT (100 * avg(members))::bigint FROM sizes)";
 

@@ -24,6 +24,7 @@ static const struct {
     {"IPC:RecoveryEndCommand", {"recovery_end_command", .settings = {"recovery_end_command"}}},
     {"IPC:RecoveryConflict", CONFLICT},
     {"BufferPin:", CONFLICT},
+    {"Buffer:BufferCleanup", CONFLICT}, /* the same from PostgreSQL 19 on */
     {"Lock:", {"a recovery conflict", .settings = {"max_standby_streaming_delay"}}},
     {"IO:DataFileRead", {"IO:DataFileRead", {"recovery_prefetch"}, "off"}},
     {"Timeout:RecoveryApplyDelay", {"its apply delay", .settings = {"recovery_min_apply_delay"}}},

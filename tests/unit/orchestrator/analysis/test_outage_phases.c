@@ -86,6 +86,10 @@ static const struct {
     {IDLE, "Timeout", "PgSleep", 0, "promotion 3.4 s, ", NULL},
     {BUSY, "IO", "DataFileRead", 500, "MiB/s, n2 waited for IO:DataFileRead)", NULL},
     {BUSY, "Lock", "relation", 500, "for a recovery conflict)", DELAY},
+    {IDLE, "BufferPin", "BufferPin", 0, "for a recovery conflict)", DELAY ", hot_standby_feedback"},
+    {IDLE, "Buffer", "BufferCleanup", 0, "for a recovery conflict)",
+     DELAY ", hot_standby_feedback"},
+    {IDLE, "Buffer", "BufferExclusive", 0, "waited for Buffer:BufferExclusive", NULL},
     {BUSY, "Activity", "", 0, "MiB/s)", NULL}};
 
 static void add_views(struct run_builder *run, size_t i)
