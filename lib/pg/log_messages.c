@@ -90,6 +90,8 @@ static const char *const messages[] = {
     "could not ~ blocks #", "could not ~ log file ", "could not ~ log segment ",
     "could not ~ WAL segment ", "could not ~ shared memory ",
     "could not access status of transaction ", "could not flush dirty data", "Could not ~ file \"",
+    "Could not access ~ of transaction #", "Could not access ~ of multixact #",
+    "Could not access multixact member at offset #",
     "Check free disk space", "invalid page in block ", "page verification failed",
     "checksum verification failed in file ", "unexpected data beyond EOF ", "missing chunk number ",
     "unexpected chunk ", "found xmin #", "found multixact #", "index \"~\" contains ",

@@ -31,6 +31,11 @@ static const struct log_sign {
      true},
     {"", "FATAL:  could not locate ", correct, true},
     {"", "FATAL:  could not access status ", correct, true},
+    /* From PostgreSQL 19 on, that message names only the file. */
+    {" file \"pg_xact/", "FATAL:  could not ", correct, true},
+    {" file \"pg_multixact/", "FATAL:  could not ", correct, true},
+    {" file \"pg_subtrans/", "FATAL:  could not ", correct, true},
+    {" file \"pg_commit_ts/", "FATAL:  could not ", correct, true},
     {"", "FATAL:  could not ", correct, false},
     {"authentication failed", "FATAL: ", NULL, false},
     {"pg_hba.conf", "FATAL: ", NULL, false},

@@ -97,6 +97,12 @@ START_TEST(examples)
         {"PANIK:  konnte nicht in Datei schreiben\n", NULL},
         {"LOG:  Serverprozess (PID 7) wurde von Signal 9 beendet: Getötet\n", NULL},
         {"ERROR:  could not extend file \"base/1/2\": No space left on device\n", NULL},
+        {"FATAL:  could not open file \"pg_xact/0000\": No such file or directory\n"
+         "DETAIL:  Could not access commit status of transaction 750.\n",
+         NULL},
+        {"ERROR:  could not open file \"pg_multixact/offsets/0000\": No such file or directory\n"
+         "DETAIL:  Could not access offset of multixact 7.\n",
+         NULL},
         {"ERROR:  could not read block 0 in file \"base/1/2\": Input/output error\n", NULL},
         {"FATAL:  could not receive data: ERROR:  requested WAL segment 1 has been removed\n",
          NULL},

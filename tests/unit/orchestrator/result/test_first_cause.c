@@ -109,8 +109,12 @@ END_TEST
 
 START_TEST(a_failed_replay_outranks_the_rewind_that_repeats_it)
 {
-    static const char *const errors[] = {"FATAL:  could not access status of transaction 4096",
-                                         "PANIC:  WAL contains references to invalid pages"};
+    static const char *const errors[] = {
+        "FATAL:  could not access status of transaction 4096",
+        "FATAL:  could not open file \"pg_xact/0000\": No such file or directory",
+        "FATAL:  could not read from file \"pg_multixact/offsets/0000\" at offset 0: read too few "
+        "bytes",
+        "PANIC:  WAL contains references to invalid pages"};
 
     for (size_t i = 0; i < countof(errors); i++) {
         struct log_cause cause = {0};
