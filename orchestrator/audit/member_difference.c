@@ -24,8 +24,8 @@ static const struct member_kind kinds[] = {
 
     {"*.cluster_name *.log_directory *.log_filename *.syslog_ident *.ssl_*_file "
      "*.external_pid_file "
-     "*.stats_temp_directory *.config_file *.hba_file *.ident_file tls.subject tls.expires "
-     "archive.*log-path archive.*cert-file archive.*key-file",
+     "*.stats_temp_directory *.config_file *.hba_file *.ident_file *.hosts_file tls.subject "
+     "tls.expires archive.*log_destination archive.*log-path archive.*cert-file archive.*key-file",
      .traits = TRAIT_OWN | TRAIT_NAME | TRAIT_HARMLESS},
     {"*.listen_addresses *.port *.unix_socket_directories *.data_directory archive.pg-* "
      "archive.spool-path archive.lock-path archive.*config*path archive.config archive.*_DIR",

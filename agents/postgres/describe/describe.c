@@ -200,6 +200,7 @@ enum status postgres_describe_member(const struct method_call *call, json_t **re
     if (PQserverVersion(connection) >= PG_15)
         TRY(describe_rules(&self, "pg_ident.conf", ident_query, err));
     describe_certificate(&self);
+    TRY(describe_hosts(&self, err));
     TRY(describe_archiver(&self, &trial, err));
     describe_needs(&self);
     TRY(describe_replication(&self, logins, err));

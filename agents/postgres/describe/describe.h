@@ -30,6 +30,9 @@ enum status describe_archiver(const struct describing *self, struct archive_comm
                               struct error *err);
 /* The size of the backlog above which the archiver that `command` calls drops WAL. */
 struct opt_int archiver_queue_max(const struct session *session, const char *command);
+/* pg_hosts.conf of PostgreSQL 19, if the server uses it. After the other facts on TLS. */
+enum status describe_hosts(const struct describing *self, struct error *err);
+void describe_hosts_file(const struct describing *self, const char *path);
 void describe_needs(const struct describing *self);
 bool describe_lacks_library(const struct describing *self, const char *name);
 /* Appends a member_login for each member of the request's replicate_from. */
