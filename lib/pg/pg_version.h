@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: MIT */
-/* The major versions of PostgreSQL that Ordeal knows; see docs/postgresql-versions.md. */
+/*
+ * The major versions of PostgreSQL that Ordeal knows; see docs/postgresql-versions.md. The newest
+ * tested one is in orchestrator/audit/tested_releases.def.
+ */
 #ifndef ORDEAL_LIB_PG_VERSION_H
 #define ORDEAL_LIB_PG_VERSION_H
 
@@ -7,7 +10,6 @@
 
 enum {
     PG_OLDEST = 13,
-    PG_NEWEST_TESTED = 18, /* a newer one gives a warning */
     PG_NEWEST_FORMAT = 19, /* whose WAL and data pages Ordeal can read */
     PG_NEWEST_VALID = 99   /* a higher number is a mistake, such as 150004 */
 };

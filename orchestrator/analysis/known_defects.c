@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "lib/base/owned.h"
+#include "lib/data/json.h"
+#include "lib/data/list.h"
 
 const struct known_defect known_defects[] = {
 #include "orchestrator/analysis/known_defects.def"
@@ -24,20 +26,35 @@ static bool is_among(const char *version, const char *ranges)
     for (char *rest = arena_strdup(arena, ranges), *last; (last = strsep(&rest, " ")) != NULL;) {
         const char *first = strsep(&last, "-");
 
-        if (strverscmp(number, first) >= 0 && strverscmp(number, last != NULL ? last : first) <= 0)
+        if (last == NULL)
+            last = arena_strdup(arena, first);
+        if (strverscmp(number, first) >= 0 && (last[0] == '\0' || strverscmp(number, last) <= 0))
             return true;
     }
     return false;
 }
 
-const char *known_defect_version(const struct known_defect *defect, const char *postgresql,
-                                 const char *manager, const char *manager_version)
+/* Runs up to release 1.5 have only "version". */
+struct texts manager_versions(struct arena *arena, struct values settings)
 {
-    const char *version = strcmp(defect->program, "PostgreSQL") == 0  ? postgresql
-                          : strcasecmp(defect->program, manager) == 0 ? manager_version
-                                                                      : NULL;
+    struct texts versions = {0};
 
-    return version != NULL && is_among(version, defect->versions) ? version : NULL;
+    if (values_has(settings, "versions"))
+        return texts_of_json(arena, values_member_json(settings, "versions"));
+    if (values_text(settings, "version") != NULL)
+        LIST_ADD(arena, versions, values_text(settings, "version"));
+    return versions;
+}
+
+const char *known_defect_version(const struct known_defect *defect, const char *postgresql,
+                                 const char *manager, struct texts versions)
+{
+    if (strcmp(defect->program, "PostgreSQL") == 0)
+        return postgresql != NULL && is_among(postgresql, defect->versions) ? postgresql : NULL;
+    EACH (version, versions)
+        if (strcasecmp(defect->program, manager) == 0 && is_among(*version, defect->versions))
+            return *version;
+    return NULL;
 }
 
 const char *known_defect_text(struct arena *arena, const struct known_defect *defect,
@@ -63,16 +80,16 @@ static const char *match(const struct record *record, const struct known_defect 
                          const char *message)
 {
     const struct event_ha_settings *settings = RECORD_LAST(record, ha_settings);
-    const char *manager_version =
-        settings != NULL ? values_text(settings->values, "version") : NULL;
+    const struct texts versions =
+        settings != NULL ? manager_versions(record->arena, settings->values) : (struct texts){0};
 
     if (settings != NULL && defect->setting != NULL &&
         values_has(settings->values, defect->setting) &&
         !known_defect_is_enabled(defect, settings->values))
         return NULL;
     RECORD_EACH (record, member, member) {
-        const char *version = known_defect_version(defect, member->version,
-                                                   record->topology->ha.manager, manager_version);
+        const char *version =
+            known_defect_version(defect, member->version, record->topology->ha.manager, versions);
 
         if (version != NULL &&
             (strstr(message, defect->symptom) != NULL ||
@@ -85,10 +102,10 @@ static const char *match(const struct record *record, const struct known_defect 
 const char *known_defect_of(const struct record *record, const char *check, const char *message)
 {
     for (const struct known_defect *defect = known_defects; defect->name != NULL; defect++) {
-        const char *text =
-            strcmp(defect->check, check) == 0 && strstr(message, defect->failure) != NULL
-                ? match(record, defect, message)
-                : NULL;
+        const char *text = defect->check != NULL && strcmp(defect->check, check) == 0 &&
+                                   strstr(message, defect->failure) != NULL
+                               ? match(record, defect, message)
+                               : NULL;
 
         if (text != NULL)
             return text;

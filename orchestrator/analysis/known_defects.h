@@ -11,17 +11,20 @@ enum defect_condition {
     WITH_OLDER_MEMBER, /* by its minor version */
     WITH_POSTGRESQL_18,
     WITH_LOGICAL_SLOTS,
-    WITH_OTHER_CLIENTS /* of replication, which are not meant to acknowledge commits */
+    WITH_OTHER_CLIENTS, /* of replication, which are not meant to acknowledge commits */
+    WITH_SYNCHRONOUS_STANDBY,
+    WITHOUT_STRICT_MODE,
+    WITH_RARE_TIMING /* events must coincide; no cluster counts as meeting this */
 };
 
 struct known_defect {
     const char *name;     /* its heading in docs/defects.md; NULL ends the table */
     const char *program;  /* PostgreSQL, or an HA manager */
-    const char *versions; /* those affected: "17.8-17.9 18.2" */
+    const char *versions; /* those affected: "17.8-17.9 18.2", or "4.0.0-" while there is no fix */
     const char *text;
     const char *setting; /* of either program, without which it cannot occur; or NULL */
     const char *values;  /* of that setting: "on quorum" */
-    const char *check;   /* that it makes fail */
+    const char *check;   /* that it makes fail; NULL if no symptom is known */
     const char *failure; /* a part of that check's message, where the symptom alone is harmless */
     const char *symptom; /* a part of that check's message, or of a member's symptom */
     enum defect_condition condition;
@@ -29,9 +32,11 @@ struct known_defect {
 
 extern const struct known_defect known_defects[];
 
-/* Whichever of the two versions is affected, or NULL. They may be NULL. */
+/* The distinct versions of the HA manager on the members, from its settings. */
+struct texts manager_versions(struct arena *arena, struct values settings);
+/* The first of these versions that is affected, or NULL. `postgresql` may be NULL. */
 const char *known_defect_version(const struct known_defect *defect, const char *postgresql,
-                                 const char *manager, const char *manager_version);
+                                 const char *manager, struct texts versions);
 /* Whether these settings have a value that the defect needs. It must name a setting. */
 bool known_defect_is_enabled(const struct known_defect *defect, struct values settings);
 const char *known_defect_text(struct arena *arena, const struct known_defect *defect,

@@ -1,11 +1,16 @@
 /* SPDX-License-Identifier: MIT */
 /* Versions that have known defects, or that Ordeal was not tested with. */
+#include <stdcountof.h>
 #include <string.h>
 
+#include "lib/data/json.h"
 #include "lib/pg/pg_version.h"
 #include "orchestrator/analysis/known_defects.h"
 #include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/member.h"
 #include "topologies/ha/layout.h"
+
+/* ---- known defects ---- */
 
 static bool is_exposed(const struct audit *audit, const struct known_defect *defect)
 {
@@ -37,7 +42,8 @@ static bool meets(const struct audit *audit, const struct ha_member *member,
                             server->version_number < audit->server->version_number,
                         [WITH_POSTGRESQL_18] = server->version_number >= 180000,
                         [WITH_LOGICAL_SLOTS] = has_logical_slot,
-                        [WITH_OTHER_CLIENTS] = has_logical_slot || has_other_client};
+                        [WITH_OTHER_CLIENTS] = has_logical_slot || has_other_client,
+                        [WITH_SYNCHRONOUS_STANDBY] = member->sync};
     return met[condition];
 }
 
@@ -45,6 +51,11 @@ static bool can_occur(const struct audit *audit, const struct known_defect *defe
 {
     const struct ha_state *state = &audit->facts->state;
 
+    if (defect->condition == WITH_RARE_TIMING)
+        return false;
+    if (defect->condition == WITHOUT_STRICT_MODE)
+        return !values_is_true((struct values){audit->facts->ha->settings.values},
+                               "synchronous_mode_strict");
     for (size_t i = 0; i < state->count; i++)
         if (meets(audit, &state->members[i], defect->condition))
             return true;
@@ -54,11 +65,12 @@ static bool can_occur(const struct audit *audit, const struct known_defect *defe
 static void known_defect(const struct audit *audit)
 {
     const struct ha *ha = audit->facts->ha;
-    const char *manager_version = values_text((struct values){ha->settings.values}, "version");
+    const struct texts versions =
+        manager_versions(audit->facts->arena, (struct values){ha->settings.values});
 
     for (const struct known_defect *defect = known_defects; defect->name != NULL; defect++) {
         const char *version =
-            known_defect_version(defect, audit->server->version, ha->driver->name, manager_version);
+            known_defect_version(defect, audit->server->version, ha->driver->name, versions);
 
         if (version != NULL && is_exposed(audit, defect) &&
             can_occur(audit, defect) == (audit->rule->severity != AUDIT_NOTE))
@@ -66,23 +78,88 @@ static void known_defect(const struct audit *audit)
     }
 }
 
+/* ---- releases that Ordeal was not tested with ---- */
+
+static const struct release {
+    const char *program, *version;
+} tested[] = {
+#include "orchestrator/audit/tested_releases.def"
+};
+
+/* The tested release if `version` is newer, or NULL. A program may have a name like wal-g-pg. */
+static const struct release *tested_before(const char *program, const char *version)
+{
+    for (const struct release *one = tested; one < tested + countof(tested); one++) {
+        size_t length = strlen(one->version);
+
+        if (strncasecmp(program, one->program, strlen(one->program)) == 0 &&
+            strverscmp(version, one->version) > 0 &&
+            !(strncmp(version, one->version, length) == 0 && version[length] == '.'))
+            return one;
+    }
+    return NULL;
+}
+
+static int major_of(const struct audit *audit)
+{
+    return (int) (audit->server->version_number / 10000);
+}
+
+static const struct release *tested_before_server(const struct audit *audit)
+{
+    return tested_before("PostgreSQL", arena_printf(audit->facts->arena, "%d", major_of(audit)));
+}
+
 static void untested_version(const struct audit *audit)
 {
-    int major = (int) (audit->server->version_number / 10000);
+    const struct release *newest = tested_before_server(audit);
 
-    if (major > PG_NEWEST_TESTED)
+    if (newest != NULL)
         audit_found(
-            audit, "PostgreSQL %d is newer than the versions that Ordeal is tested with (%d to %d)",
-            major, PG_OLDEST, PG_NEWEST_TESTED);
+            audit, "PostgreSQL %d is newer than the versions that Ordeal is tested with (%d to %s)",
+            major_of(audit), PG_OLDEST, newest->version);
 }
 
 static void topology_version(const struct audit *audit)
 {
-    int major = (int) (audit->server->version_number / 10000);
+    if (tested_before_server(audit) != NULL && major_of(audit) != audit->topology->database.version)
+        audit_found(audit, "the server runs PostgreSQL %d, but the topology says %d",
+                    major_of(audit), (int) audit->topology->database.version);
+}
 
-    if (major > PG_NEWEST_TESTED && major != audit->topology->database.version)
-        audit_found(audit, "the server runs PostgreSQL %d, but the topology says %d", major,
-                    (int) audit->topology->database.version);
+/* `notes` has a key for each text, since the members mostly have the same release. */
+static void add_release(struct arena *arena, json_t *notes, const char *program,
+                        const char *version)
+{
+    const struct release *newest =
+        program != NULL && version != NULL ? tested_before(program, version) : NULL;
+
+    if (newest != NULL)
+        json_object_set_new(
+            notes,
+            arena_printf(arena,
+                         "%s %s is newer than %s, the newest release that Ordeal is tested with",
+                         newest->program, version, newest->version),
+            json_true());
+}
+
+static void untested_release(const struct audit *audit)
+{
+    const struct facts *facts = audit->facts;
+    const struct texts versions =
+        manager_versions(facts->arena, (struct values){facts->ha->settings.values});
+    json_t *notes = json_own(facts->arena, json_object());
+
+    EACH (version, versions)
+        add_release(facts->arena, notes, facts->ha->driver->name, *version);
+    for (size_t i = 0; i < facts->topology->node_count; i++) {
+        const struct values member = member_description(facts, &facts->nodes[i]);
+
+        add_release(facts->arena, notes, values_text(member, "archive.program"),
+                    values_text(member, "archive.version"));
+    }
+    EACH_KEY (text, (struct values){notes})
+        audit_found(audit, "%s", text);
 }
 
 const struct audit_rule version_rules[] = {
@@ -93,6 +170,12 @@ const struct audit_rule version_rules[] = {
      .why = "A new major version may change views, settings and messages that Ordeal reads.",
      .fix = "Use a newer release of Ordeal if there is one; see docs/postgresql-versions.md.",
      .check = untested_version},
+    {.id = "untested-release",
+     .source = FACT_SERVERS,
+     .severity = AUDIT_NOTE,
+     .why = "It may have settings, messages and defects that Ordeal does not know.",
+     .fix = "Use a newer release of Ordeal if there is one.",
+     .check = untested_release},
     {.id = "topology-version",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
@@ -110,8 +193,8 @@ const struct audit_rule version_rules[] = {
     {.id = "inactive-defect",
      .source = FACT_SERVER,
      .severity = AUDIT_NOTE,
-     .why = "This cluster does not meet the defect's conditions, but an upgrade or a new "
-            "replication client can change that.",
+     .why = "The defect needs rare timing, or conditions that this cluster does not meet. An "
+            "upgrade or a new replication client can bring those about.",
      .fix = "docs/defects.md has the conditions and the fixed versions.",
      .check = known_defect},
     {.id = NULL},

@@ -50,12 +50,12 @@ static inline void set(size_t node, const char *name, const char *value)
 
 static inline void patroni(const char *changes)
 {
-    json_t *values = parse("{'ttl': 20, 'loop_wait': 5, 'retry_timeout': 5, 'version': '4.99.0',"
+    json_t *values = parse("{'ttl': 20, 'loop_wait': 5, 'retry_timeout': 5, 'version': '5.0.0',"
                            "'primary_start_timeout': 0, 'synchronous_mode': 'quorum',"
                            "'synchronous_mode_strict': true}");
 
     json_object_update(values, parse(changes));
-    const struct patroni_config config = patroni_config_read(values, "4.99.0");
+    const struct patroni_config config = patroni_config_read(values, "5.0.0");
     ha.settings = patroni_settings(arena, &config, &topology);
     ha.settings.values = values;
     ha.settings.watchdog_known = true;
@@ -81,6 +81,7 @@ static inline void add_member(size_t i)
     *member = (struct ha_member) {.node = &nodes[i], .sync = i != PRIMARY};
     ck_assert_int_eq(ha_read_member(arena, state_reply(state), member, NULL), STATUS_OK);
     answer(i, FACT_SERVER, preflight_reply);
+    answer(i, FACT_SERVER, "{'version': '17.12', 'version_number': 170012}");
     answer(i, FACT_MEMBER, "{'facts': {}, 'logins': []}");
     answer(i, FACT_REWIND,
            "{'user': 'rw', 'database': 'postgres', 'entry': 'rewind', 'use_pg_rewind': true,"
@@ -125,7 +126,18 @@ static inline void make_topology(void)
                                   .nodes = nodes};
 }
 
-/* A cluster under Patroni about which the audit has nothing to say. */
+/* All findings but the notes on defects, of which every release has some. */
+static inline struct audit_findings audit_without_inactive_defects(void)
+{
+    struct audit_findings all = audit_all(facts), kept = {.items = all.items};
+
+    EACH (finding, all)
+        if (strcmp(finding->rule->id, "inactive-defect") != 0)
+            kept.items[kept.count++] = *finding;
+    return kept;
+}
+
+/* A cluster under Patroni about which the audit has nothing else to say. */
 static inline void make_healthy(void)
 {
     make_topology();

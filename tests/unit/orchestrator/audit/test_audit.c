@@ -79,32 +79,6 @@ static void no_slot_copy(bool bad)
     }
 }
 
-static void harmless_patroni(bool bad)
-{
-    patroni(bad ? "{'version': '4.1.5'}"
-                : "{'version': '4.1.5', 'synchronous_mode_strict': false}");
-}
-
-static void defective_patroni(bool bad)
-{
-    patroni("{'version': '4.1.5', 'synchronous_mode': true}");
-    facts->state.members[STANDBY].never_synchronous = bad;
-}
-
-static void defective_quorum_mode(bool bad)
-{
-    patroni(bad ? "{'version': '4.1.6', 'synchronous_mode': 'quorum'}"
-                : "{'version': '4.1.6', 'synchronous_mode': true}");
-}
-
-static void mixed_versions(bool bad)
-{
-    for (size_t i = 0; i < CLIENT; i++)
-        answer(i, FACT_SERVER, "{'version': '16.14', 'version_number': 160014}");
-    if (bad)
-        answer(PRIMARY, FACT_SERVER, "{'version': '16.13', 'version_number': 160013}");
-}
-
 static void shared_zone(bool bad)
 {
     nodes[OTHER_STANDBY].zone = bad ? "n2" : "n3";
@@ -357,13 +331,13 @@ static void hidden_catalogs(bool bad)
 static void newer_server_by_url(bool bad)
 {
     use_url(true);
-    answer(PRIMARY, FACT_SERVER, bad ? "{'version_number': 190000}" : "{'version_number': 180099}");
+    answer(PRIMARY, FACT_SERVER, bad ? "{'version_number': 200000}" : "{'version_number': 190099}");
 }
 
 static void outdated_topology(bool bad)
 {
-    topology.database.version = bad ? 18 : 19;
-    answer(PRIMARY, FACT_SERVER, "{'version_number': 190000}");
+    topology.database.version = bad ? 19 : 20;
+    answer(PRIMARY, FACT_SERVER, "{'version_number': 200000}");
 }
 
 static void no_create_privilege(bool bad)
@@ -557,15 +531,8 @@ static const struct example {
     {"slot-failover", "wal_level is replica", .change = replica_level},
     {"slot-phantoms", "synchronized_standby_slots is empty", .change = phantoms},
     {"slot-copy", "no copy of the logical slot debezium", .change = no_slot_copy},
-    {"known-defect", "strict-mode-wildcard of Patroni 4.1.5", .change = defective_patroni},
-    {"known-defect", "promotion-without-quorum", .change = defective_quorum_mode},
-    {"known-defect", "multixact-replay-deadlock", .change = mixed_versions},
-    {"inactive-defect", "strict-mode-wildcard of Patroni 4.1.5", .change = harmless_patroni},
-    {"known-defect", "slot-sync-blocks-promotion", NULL, STANDBY, FACT_SERVER,
-     "{'version': '17.9', 'settings': {'sync_replication_slots': 'on'}}",
-     "{'version': '17.9', 'settings': {'sync_replication_slots': 'off'}}"},
-    {"untested-version", "PostgreSQL 19 is newer", .change = newer_server_by_url},
-    {"topology-version", "the topology says 18", .change = outdated_topology},
+    {"untested-version", "PostgreSQL 20 is newer", .change = newer_server_by_url},
+    {"topology-version", "the topology says 19", .change = outdated_topology},
     RESOURCE_EXAMPLES,
     {"create-privilege", "role app may not create a schema", .change = no_create_privilege},
     {"other-schema", "DROP SCHEMA ordeal_x CASCADE;", .change = other_schema},
@@ -591,7 +558,7 @@ static const struct audit_finding *try_example(const struct example *example, bo
 
 START_TEST(a_healthy_cluster_has_no_findings)
 {
-    const struct audit_findings findings = audit_all(facts);
+    const struct audit_findings findings = audit_without_inactive_defects();
 
     ck_assert_msg(findings.count == 0, "%s", findings.items[0].text);
 }
@@ -641,6 +608,7 @@ START_TEST(each_rule_has_an_example_and_a_row_in_the_docs)
         for (const struct audit_rule *rule = *table; rule->id != NULL; rule++, rules++) {
             ck_assert_ptr_eq(audit_rule_find(rule->id), rule);
             ck_assert_msg(has_example(rule->id) || rule->need != NULL /* see needs.sh */ ||
+                              *table == version_rules /* see test_version_rules.c */ ||
                               *table == member_rules /* see test_member_rules.c */,
                           "%s has no example", rule->id);
             ck_assert(rule->why != NULL && rule->fix != NULL);
@@ -754,7 +722,7 @@ START_TEST(the_worst_finding_comes_first)
     no_watchdog(true);
     set(STANDBY, "fsync", "off");
     answer(PRIMARY, FACT_REWIND, LOGINS("'error': 'no'"));
-    const struct audit_findings findings = audit_all(facts);
+    const struct audit_findings findings = audit_without_inactive_defects();
     for (size_t i = 0; i < findings.count; i++)
         ids = arena_printf(arena, "%s %s", ids, findings.items[i].rule->id);
     ck_assert_str_eq(ids, " fsync restart-timeout rewind-login no-watchdog ca-expiring");

@@ -35,7 +35,7 @@ static void all_have(const char *name, const char *value)
 /* "RULE NODE: TEXT" up to the consequence, for each finding. */
 static const char *found(void)
 {
-    const struct audit_findings findings = audit_all(facts);
+    const struct audit_findings findings = audit_without_inactive_defects();
     struct texts texts = {0};
 
     EACH (finding, findings)

@@ -19,7 +19,7 @@ static void teardown(void)
 
 static const struct audit_finding *find(const char *id)
 {
-    const struct audit_findings findings = audit_all(facts);
+    const struct audit_findings findings = audit_without_inactive_defects();
 
     EACH (finding, findings)
         if (finding->checked && strcmp(finding->rule->id, id) == 0)

@@ -32,7 +32,7 @@ static struct audit_findings after(const char *reply)
     for (size_t i = STANDBY; i < CLIENT; i++) /* else their memory limits would differ */
         answer(i, FACT_SERVER,
                arena_printf(arena, "{'memory_limit_bytes': %s}", limit_of_primary()));
-    return audit_all(facts);
+    return audit_without_inactive_defects();
 }
 
 static void expect_fix(const char *reply, const char *named, const char *not_named)

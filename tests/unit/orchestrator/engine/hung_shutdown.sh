@@ -5,11 +5,11 @@
 # The defect shutdown-hangs-after-crash is named, and the advice repairs the standby.
 . tests/support/loopback_cluster.sh "$@"
 
-if ! "$programs/ordeal" doctor -t topology.yaml --json >out; then cat out; exit 1; fi
-if ! grep -q shutdown-hangs-after-crash out; then
+if grep -qxE '13|14' volume/db1/data/PG_VERSION; then
     echo 'not run: this PostgreSQL is not known to hang in its shutdown'
     exit 0
 fi
+ordeal_gives 0 'known defect shutdown-hangs-after-crash of' doctor -t topology.yaml --json
 
 # restore_command holds the startup process at the moment that the defect needs.
 hang() {
