@@ -19,6 +19,7 @@
 #include "lib/kernel/proc_work.h"
 #include "lib/os/container.h"
 #include "lib/os/work.h"
+#include "lib/pg/archiver_query.h"
 #include "lib/pg/backup_environment.h"
 #include "lib/pg/wal_segment.h"
 
@@ -242,14 +243,15 @@ void archive_learn_secrets(const struct session *session, const char *const *arg
 static enum status ask_archiver(const struct method_call *call, json_t **ret_result,
                                 struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     const struct archive_ask_request *request = call->request;
     OWNED_RESULT struct process_result result = {0};
 
     archive_learn_secrets(call->session, request->argv.items);
     work_begin("querying the archiver", 0, NULL);
     work_follow(getpid());
-    if (postgres_run(call->session, request->argv.items, NULL, call->deadline_ns, &result, err) !=
-        STATUS_OK)
+    if (postgres_run_spec(call->session, archiver_query(arena, request->argv.items), NULL,
+                          call->deadline_ns, &result, err) != STATUS_OK)
         return error_context(err, "could not query the archiver");
     *ret_result = json_pack("{s:s}", "text", buffer_text(&result.output));
     return *ret_result != NULL

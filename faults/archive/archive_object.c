@@ -25,6 +25,7 @@
 #include "lib/data/json.h"
 #include "lib/os/own_process.h"
 #include "lib/os/process.h"
+#include "lib/pg/archiver_query.h"
 #include "lib/pg/newest_object.h"
 
 enum { DEPTH_MAX = 8, HEAD_BYTES = 8192 };
@@ -321,9 +322,9 @@ static enum status compare_with_archiver(const struct fault_archive *archive,
 
     TRY(read_head(store, name, head, &length, err));
     json_array_append_new(words, json_string(name));
-    const struct process_spec spec = {.argv = json_argv(arena, words),
-                                      .user = archive->owner,
-                                      .timeout_ms = deadline_left_ms(store->deadline_ns)};
+    struct process_spec spec = archiver_query(arena, json_argv(arena, words));
+    spec.user = archive->owner;
+    spec.timeout_ms = deadline_left_ms(store->deadline_ns);
     TRY(process_run(&spec, &result, err));
     if (result.output.length < length || memcmp(buffer_text(&result.output), head, length) != 0)
         return error_set(err, STATUS_FAILED, "%s has other content under that name", archive->tool);

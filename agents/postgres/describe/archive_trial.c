@@ -14,6 +14,7 @@
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/os/sandbox.h"
+#include "lib/pg/archiver_query.h"
 
 #define STAND_IN "/dev/stand-in"
 #define DIFFERS "differs" /* a last field; no variable, since it has no = */
@@ -163,6 +164,7 @@ bool command_trial_ask(struct arena *arena, const struct session *session,
     EACH (word, arguments)
         LIST_ADD(arena, argv, *word);
     LIST_ADD(arena, environment, "WALG_LOG_LEVEL=DEVEL"); /* it then prints its settings */
+    LIST_ADD(arena, environment, WAL_G_LOG_TO_STDERR);
     EACH (variable, trial->environment)
         LIST_ADD(arena, environment, *variable);
     bool worked = postmaster > 0 &&

@@ -16,6 +16,7 @@
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/pg/archive_command.h"
+#include "lib/pg/archiver_query.h"
 
 #define WAL_G_HIDDEN "--HIDDEN--"
 
@@ -100,11 +101,13 @@ static const char *content_of(struct arena *arena, const char *text)
 
 static const char *ask_wal_g(const struct asking *self, json_t **ret_settings)
 {
+    static const char options[] = "!(--walg-log-*)"; /* those would override Ordeal's variables */
     const char *text = NULL;
-    bool listed = ask(self, "*", "backup-list", &text);
+    bool listed = ask(self, options, "backup-list", &text);
 
     *ret_settings = matches_in(self->arena, text, "\n\t([A-Z0-9_]+)=([^\n]*)");
-    if (listed && strstr(text, "base_") == NULL && !ask(self, "*", "st ls wal_005/", &text))
+    json_object_del(*ret_settings, WAL_G_LOG_DESTINATION); /* the value is Ordeal's */
+    if (listed && strstr(text, "base_") == NULL && !ask(self, options, "st ls wal_005/", &text))
         return NULL;
     return listed ? content_of(self->arena, text) : "unreadable";
 }
@@ -198,6 +201,12 @@ static void describe_called(const struct describing *self, const struct asking *
     }
     describe_set(self, "archive", "content",
                  (wal_g ? ask_wal_g : ask_pgbackrest)(asking, &settings));
+    /* WAL-G also prints its defaults. An absent key would read as "not set". */
+    if (wal_g && json_object_size(settings) == 0) {
+        describe_set(self, "archive", "settings", NULL);
+        describe_set(self, "archive", "WALG_LIBSODIUM_KEY", NULL);
+        describe_set(self, "archive", "WALG_PGP_KEY", NULL);
+    }
     EACH_KEY (name, (struct values){settings})
         describe_set(self, "archive", name,
                      setting_fact(self, &asking->trial, name, json_text(settings, name, "")));
