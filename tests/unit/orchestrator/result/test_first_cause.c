@@ -112,8 +112,7 @@ START_TEST(a_failed_replay_outranks_the_rewind_that_repeats_it)
     static const char *const errors[] = {
         "FATAL:  could not access status of transaction 4096",
         "FATAL:  could not open file \"pg_xact/0000\": No such file or directory",
-        "FATAL:  could not read from file \"pg_multixact/offsets/0000\" at offset 0: read too few "
-        "bytes",
+        "FATAL:  could not open file \"pg_multixact/offsets/0000\": No such file or directory",
         "PANIC:  WAL contains references to invalid pages"};
 
     for (size_t i = 0; i < countof(errors); i++) {
