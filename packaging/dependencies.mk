@@ -67,7 +67,7 @@ EXPORTER := github.com/prometheus-community/postgres_exporter/cmd/postgres_expor
 
 # Patroni, from PyPI, in a virtual environment that outlives the tree.
 PATRONI_PACKAGE := patroni[etcd3,psycopg3]
-PATRONI := $(PATRONI_PACKAGE)==4.1.6
+PATRONI := $(PATRONI_PACKAGE)==5.0.0
 PATRONI_FOLDER := /var/cache/ordeal/patroni
 
 # No newer than in Ubuntu 22.04 and RHEL 9: the C library with the kernel's headers, and OpenSSL, from

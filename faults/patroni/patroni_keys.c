@@ -16,7 +16,7 @@
 #include "lib/data/json.h"
 #include "lib/data/param.h"
 
-enum kind { INTEGER, BOOLEAN, BOOLEAN_OR_QUORUM };
+enum kind { INTEGER, BOOLEAN, BOOLEAN_OR_QUORUM, CROSS_SITE };
 
 struct key {
     const char *name;
@@ -36,6 +36,7 @@ static const struct key keys[] = {
     {"retry_timeout", INTEGER, 3, TTL_MAX},
     {"primary_start_timeout", INTEGER, 0, INT32_MAX},
     {"primary_stop_timeout", INTEGER, 0, INT32_MAX},
+    {"primary_race_backoff", INTEGER, 0, TTL_MAX},
     {"maximum_lag_on_failover", INTEGER, 0, BYTES_MAX},
     {"maximum_lag_on_syncnode", INTEGER, -1, BYTES_MAX},
     {"failsafe_mode", BOOLEAN, 0, 0},
@@ -43,6 +44,8 @@ static const struct key keys[] = {
     {"synchronous_mode", BOOLEAN_OR_QUORUM, 0, 0},
     {"synchronous_mode_strict", BOOLEAN, 0, 0},
     {"synchronous_node_count", INTEGER, 1, INT32_MAX},
+    {"synchronous_cross_site", CROSS_SITE, 0, 0},
+    {"manage_synchronized_standby_slots", BOOLEAN, 0, 0},
 };
 
 /* Patroni's CMDLINE_OPTIONS, less those that setting_list.c refuses or that stay in the file. */
@@ -64,6 +67,8 @@ static const struct {
     {"*pg_hba*",
      "Ordeal must be able to reach the servers, and Patroni does not restore the previous file"},
     {"*pg_ident*",
+     "Ordeal must be able to reach the servers, and Patroni does not restore the previous file"},
+    {"*pg_hosts*",
      "Ordeal must be able to reach the servers, and Patroni does not restore the previous file"},
     {"standby_cluster*", "it would demote the whole cluster"},
     {"*slots", "an undo cannot restore a slot that Patroni has dropped"},
@@ -114,11 +119,25 @@ static enum status integer_of(const struct key *key, const char *text, json_t **
     return STATUS_OK;
 }
 
+static enum status cross_site_of(const char *text, json_t **ret_value, struct error *err)
+{
+    if (!text_is_one_of(text, (const char *[]){"any", "balanced", "prefer_local", "prefer_remote",
+                                               "local_only", "remote_only", NULL}))
+        return error_set(err, STATUS_INVALID,
+                         "synchronous_cross_site: '%.64s' is not any, balanced, prefer_local, "
+                         "prefer_remote, local_only or remote_only",
+                         text);
+    *ret_value = json_string(text);
+    return STATUS_OK;
+}
+
 static enum status value_of(const struct key *key, const char *text, json_t **ret_value,
                             struct error *err)
 {
     if (key->kind == INTEGER)
         return integer_of(key, text, ret_value, err);
+    if (key->kind == CROSS_SITE)
+        return cross_site_of(text, ret_value, err);
     bool quorum = key->kind == BOOLEAN_OR_QUORUM && strcasecmp(text, "quorum") == 0;
     json_t *value = quorum ? json_string("quorum") : boolean_of(text);
     if (value == NULL)
@@ -320,10 +339,17 @@ bool patroni_is_at_least(const char *version, long major, long minor)
 enum status patroni_keys_check_version(const json_t *changes, const char *node, const char *version,
                                        struct error *err)
 {
+    static const char *const since_5[] = {"primary_race_backoff", "synchronous_cross_site",
+                                          "manage_synchronized_standby_slots", NULL};
+
     for (size_t i = 0; i < json_array_size(changes); i++) {
         const json_t *change = json_array_get(changes, i);
+        const char *key = json_text(change, "key", "");
 
-        if (strcmp(json_text(change, "key", ""), "synchronous_mode") != 0 ||
+        if (text_is_one_of(key, since_5) && !patroni_is_at_least(version, 5, 0))
+            return error_set(err, STATUS_UNSUPPORTED, "%s runs Patroni %s, but %s needs 5.0", node,
+                             version, key);
+        if (strcmp(key, "synchronous_mode") != 0 ||
             strcmp(json_text(change, "value", ""), "quorum") != 0 ||
             patroni_is_at_least(version, 4, 0))
             continue;

@@ -58,6 +58,7 @@ static void slot_phantoms(const struct audit *audit)
     if (promises_permanent_slots(&audit->topology->consumers) && !audit->server->in_recovery)
         audit_found(audit, "a permanent slot's consumer does not wait for the standbys");
     else if (promises_slots(&audit->topology->consumers, "native") &&
+             !(audit->server->in_recovery && audit->facts->ha->settings.sets_standby_slots) &&
              ha_is_candidate(ha_member_of(&audit->facts->state, audit->node)) &&
              text_equals(audit->server->settings.synchronized_standby_slots, ""))
         audit_found(audit, "synchronized_standby_slots is empty");

@@ -4,7 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "faults/manager.h"
 #include "lib/base/crc32c.h"
+#include "lib/base/owned.h"
 #include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/protocol/protocol.h"
@@ -210,16 +212,41 @@ static json_t *manager_json(const struct facts *facts)
     if (ha->settings.values == NULL)
         return ha->driver->inspect != NULL ? json_null() : json_object();
     json_t *values = json_deep_copy(ha->settings.values);
-    json_object_del(values, "permanent_slots"); /* they come and go with their consumers */
+    json_object_del(values, "permanent_slots");      /* they come and go with their consumers */
+    json_object_del(values, "primary_race_backoff"); /* other_settings_json() has it */
+    if (values_has((struct values){values}, "versions"))
+        json_object_set_new(
+            values, "version",
+            json_string(description_text(facts->arena, (struct values){values}, "versions")));
+    json_object_del(values, "versions");
     return values;
+}
+
+/* As member_description(), for the manager's settings that `ha.settings` lacks. */
+static json_t *other_settings_json(const struct facts *facts)
+{
+    const struct node_manager *manager = node_manager_find(facts->ha->driver->process);
+    const struct values others = {facts->ha->settings.others};
+    json_t *json = others.json != NULL ? json_object() : NULL;
+
+    EACH_KEY (key, others) {
+        OWNED_JSON json_t *value = values_member_json(others, key);
+        const char *text = description_text(facts->arena, others, key);
+
+        json_object_set_new(json, key,
+                            json_pack("s?", manager->may_be_secret(key, value)
+                                                ? member_hidden(facts, text)
+                                                : text));
+    }
+    return json;
 }
 
 /* What the topology says of the HA manager, where Ordeal acts on it. */
 static json_t *ha_json(const struct facts *facts)
 {
     const struct topology *topology = facts->topology;
-    json_t *json =
-        json_pack("{s:s, s:o}", "manager", topology->ha.manager, "settings", manager_json(facts));
+    json_t *json = json_pack("{s:s, s:o, s:o*}", "manager", topology->ha.manager, "settings",
+                             manager_json(facts), "other_settings", other_settings_json(facts));
 
     if (nodes_keep_sync_sets(facts))
         json_object_set_new(json, "settings",

@@ -184,7 +184,7 @@ static void compare_fact(struct member_comparison *self, const char *path, const
         json_array_append_new(self->changed, json_string(text));
 }
 
-/* `key` is "member" or "services". */
+/* `key` is "member", "services" or "other_settings". */
 static void compare_facts(struct member_comparison *self, const char *path, const char *key,
                           struct values before, struct values now)
 {
@@ -233,6 +233,11 @@ static void compare_members(struct member_comparison self, struct values before,
             json_object_set_new(skipped, path, json_true());
         }
     }
+    compare_facts(&self, "ha.other_settings", "other_settings", values_in(before, "ha"),
+                  values_in(now, "ha"));
+    json_object_set_new(skipped, "ha.other_settings", json_true());
+    if (values_has(now, "ha.other_settings") && !values_has(before, "ha.other_settings"))
+        omit(&self, "most of the HA manager's settings", "does not describe them");
     if (values_has(before, "load"))
         compare_fact(&self, "load", "load", before, now);
     json_object_set_new(skipped, "load", json_true());

@@ -77,8 +77,9 @@ static json_t *general_members(struct arena *arena, struct values cluster)
 /* `load` says how it was tested, and not what it is. */
 static struct values general_cluster(struct arena *arena, struct values cluster, json_t *members)
 {
-    static const char *const own[] = {"name", "load", "endpoint.*", "replication.system_identifier",
-                                      "nodes.*"};
+    static const char *const own[] = {"name",       "load",
+                                      "endpoint.*", "replication.system_identifier",
+                                      "nodes.*",    "ha.other_settings.*"};
     const struct values flat = {description_flatten(arena, cluster)};
     json_t *general = json_own(arena, json_object());
 
@@ -93,6 +94,11 @@ static struct values general_cluster(struct arena *arena, struct values cluster,
     json_object_set_new(
         general, "database nodes",
         json_integer((json_int_t) json_object_size(general_members(arena, cluster))));
+    if (values_has(cluster, "ha.other_settings"))
+        json_object_set_new(general, "ha",
+                            json_pack("{s:o}", "other_settings",
+                                      general_facts(arena, values_in(cluster, "ha.other_settings"),
+                                                    (struct texts){0})));
     json_object_set(general, "nodes", members);
     return (struct values){general};
 }

@@ -75,6 +75,73 @@ int64_t site_spare_members(const struct facts *facts)
     return count_voters(facts, NULL) - 1 - (int64_t) set.k;
 }
 
+static bool survives(const struct ha_member *member, const char *zone)
+{
+    return strcmp(member->node->zone, zone) != 0;
+}
+
+/* Without a site of its own, a primary takes any standby. */
+static bool may_confirm(const struct facts *facts, const struct ha_member *primary,
+                        const struct ha_member *standby)
+{
+    enum ha_sync_sites sites = facts->ha->settings.sync_sites;
+
+    if (standby == primary || standby->delayed || standby->never_synchronous)
+        return false;
+    if (primary->site == NULL || (sites != SYNC_SAME_SITE && sites != SYNC_OTHER_SITES))
+        return true;
+    return standby->site != NULL &&
+           (strcmp(standby->site, primary->site) == 0) == (sites == SYNC_SAME_SITE);
+}
+
+/* A successor needs the last commits, and the standbys that have confirmed them may all be lost. */
+static bool has_successor(const struct facts *facts, const char *zone)
+{
+    struct quorum_set set = {0};
+    size_t lost = 0;
+
+    for (size_t i = 0; i < facts->state.count; i++)
+        lost += facts->state.members[i].sync && !survives(&facts->state.members[i], zone);
+    return survives(ha_primary(&facts->state), zone) ||
+           quorum_parse(facts->arena, facts->state.sync_set, &set, NULL) != STATUS_OK ||
+           set.k == 0 || lost < set.k;
+}
+
+/* Of the primary after the loss: the present one, or any synchronous standby that is left. */
+static bool lacks_allowed_site(const struct facts *facts, const char *zone)
+{
+    const struct ha_member *first = facts->state.members, *end = first + facts->state.count;
+    bool keeps_primary = survives(ha_primary(&facts->state), zone);
+
+    for (const struct ha_member *primary = first; primary < end; primary++) {
+        bool confirmed = false;
+
+        for (const struct ha_member *standby = first; standby < end; standby++)
+            confirmed |= survives(standby, zone) && may_confirm(facts, primary, standby);
+        if (!confirmed && survives(primary, zone) &&
+            (keeps_primary ? primary->primary : primary->sync && !primary->never_promoted))
+            return true;
+    }
+    return false;
+}
+
+/* Why the members that are left would acknowledge no commit, or NULL. */
+static const char *members_effect(const struct facts *facts, const char *zone)
+{
+    int64_t lost = count_voters(facts, zone);
+
+    if (lost > 0 && lost > site_spare_members(facts))
+        return "too few standbys for a commit";
+    if (lost == 0 || !ha_owns_setting(facts->ha->driver, "synchronous_standby_names"))
+        return NULL;
+    if (!has_successor(facts, zone))
+        return "no standby that is sure to have the last commits, so that none is promoted";
+    return strcmp(facts->topology->promise.durability, "quorum") == 0 &&
+                   lacks_allowed_site(facts, zone)
+               ? "no standby in a site that synchronous_cross_site allows to confirm commits"
+               : NULL;
+}
+
 /* The nodes with the role, in `zone` or with NULL in all. */
 static size_t count_nodes(const struct topology *topology, unsigned role, const char *zone)
 {
@@ -92,7 +159,7 @@ static void check_zone(const struct audit *audit, const char *zone)
     const struct topology *topology = audit->topology;
     size_t dcs = topology_dcs_members(topology), lost_dcs = count_nodes(topology, ROLE_DCS, zone);
     size_t proxies = count_nodes(topology, ROLE_PROXY, NULL);
-    int64_t lost = count_voters(facts, zone);
+    const char *members = members_effect(facts, zone);
     struct texts effects = {0};
 
     if (lost_dcs > 0 && 2 * lost_dcs >= dcs)
@@ -102,8 +169,8 @@ static void check_zone(const struct audit *audit, const char *zone)
     if (topology->endpoint.address != NULL && proxies > 0 &&
         count_nodes(topology, ROLE_PROXY, zone) == proxies)
         LIST_ADD(facts->arena, effects, "no proxy");
-    if (lost > 0 && lost > site_spare_members(facts))
-        LIST_ADD(facts->arena, effects, "too few standbys for a commit");
+    if (members != NULL)
+        LIST_ADD(facts->arena, effects, members);
     if (effects.count > 0)
         audit_found(audit, "the loss of zone %s would leave %s", zone,
                     texts_join(facts->arena, effects, " and "));

@@ -55,6 +55,7 @@ struct found_archiver {
 struct found_manager {
     const struct manager *kind;
     const char *scope, *name, *version; /* `scope` names the cluster, and `name` the member */
+    const char *site;                   /* or NULL */
     struct topology_api api;            /* without password_file */
     const char *api_guess;              /* what is uncertain about `api` */
     const char *dcs_kind;

@@ -127,6 +127,7 @@ struct found_manager *patroni_read_facts(struct arena *arena, const json_t *desc
     patroni->scope = json_text(config, "scope", "");
     patroni->name = json_text(config, "name", "");
     patroni->version = json_text(description, "version", "");
+    patroni->site = found_text(config, "site");
     read_api(patroni, config);
     for (size_t i = 0; i < countof(kinds) && patroni->dcs_kind == NULL; i++)
         if (json_object_get(config, kinds[i]) != NULL) {

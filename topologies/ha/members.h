@@ -31,6 +31,7 @@ struct ha_member {
     bool holding; /* delayed, with WAL left to replay: it opens no new connection before that */
     /* By the HA manager's configuration; only a driver's state() of a healthy cluster has them: */
     bool never_promoted, never_synchronous;
+    const char *site; /* NULL: it has none */
 };
 
 struct ha_state {
@@ -53,7 +54,9 @@ const struct ha_member *ha_find_primary(struct ha_state *state);
 bool ha_late(const struct ha_member *member);
 /* Some member is late, and none is known to be down. */
 bool ha_awaits_answer(const struct ha_state *state);
-/* Of a state without a primary, where a late member may still be one. */
+/* Its server rejects the agent's role: it may be anything, too. */
+bool ha_locks_out(const struct ha_member *member);
+/* Of a state without a primary, where such a member may still be one. */
 const char *ha_no_primary_text(const struct ha_state *state);
 /* NULL when the node is not a database node. */
 const struct ha_member *ha_member_of(const struct ha_state *state,

@@ -5,6 +5,9 @@
 #include <jansson.h>
 #include <stdint.h>
 
+/* The sites whose standbys the manager lets confirm commits, as seen from the primary's. */
+enum ha_sync_sites { SYNC_ALL_SITES, SYNC_PREFERRED_SITES, SYNC_SAME_SITE, SYNC_OTHER_SITES };
+
 /* What the manager's own configuration means for a run. All zero where nothing is known. */
 struct ha_settings {
     int64_t failover_ms;  /* by then writes are back after the primary's node was lost */
@@ -17,12 +20,17 @@ struct ha_settings {
     int64_t max_lag_bytes;    /* it promotes no standby that lacks more WAL */
     const char *slot_setting; /* that decides it, with that value; NULL: it keeps the slot */
     bool watchdog_known;
+    bool awaits_end_of_wal;  /* it defers a failover while WAL still reaches the standbys */
+    bool sets_standby_slots; /* it sets synchronized_standby_slots when it promotes a member */
+    enum ha_sync_sites sync_sites;
     /* Sentences that name the setting to change, or NULL: */
     const char *durability_advice; /* commits can be acknowledged without a standby */
     const char *failover_advice;   /* the promised failover time cannot be relied on */
     const char *restart_advice;    /* nor can it when a crashed primary does not start again */
     const char *overridden;        /* the manager uses other values than it was given */
     json_t *values;                /* the manager's settings by their own names, or NULL */
+    /* Its other cluster-wide settings by dotted keys, or NULL. They may hold secrets. */
+    json_t *others;
 };
 
 #endif

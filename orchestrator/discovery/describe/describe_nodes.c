@@ -5,6 +5,7 @@
 #include "lib/data/list.h"
 #include "lib/pg/slot_name.h"
 #include "orchestrator/discovery/describe/describing.h"
+#include "topologies/topology_names.h"
 
 static const char *key_of(struct arena *arena, const struct described_node *node, const char *key)
 {
@@ -131,6 +132,23 @@ static void describe_login(struct describing *describing, const struct described
     draft_text(describing->draft, "ssh", login);
 }
 
+static const char *site_of(const struct described_node *node)
+{
+    return node->host->manager != NULL ? node->host->manager->site : NULL;
+}
+
+static void describe_zone(struct describing *describing, const struct described_node *node)
+{
+    const char *site = site_of(node);
+
+    if (site != NULL && topology_name_is_valid(site, TOPOLOGY_NAME_MAX))
+        draft_text(describing->draft, "zone", site);
+    else if (site != NULL)
+        draft_guess(describing->draft, key_of(describing->arena, node, "zone"),
+                    "its site \"%s\" is no valid name; add one that all nodes of that site share",
+                    draft_printable(describing->arena, site));
+}
+
 static void describe_node(struct describing *describing, const struct described_node *node)
 {
     struct draft *draft = describing->draft;
@@ -140,6 +158,7 @@ static void describe_node(struct describing *describing, const struct described_
     if (node->address_guess != NULL)
         draft_guess(draft, key_of(describing->arena, node, "address"), "%s", node->address_guess);
     draft_text(draft, "address", node->address);
+    describe_zone(describing, node);
     describe_login(describing, node);
     describe_roles(describing, node);
     if (node->host->server != NULL)

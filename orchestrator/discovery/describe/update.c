@@ -195,7 +195,7 @@ static void add_node(struct update *update, size_t index)
     texts_include(update->arena, &update->subjects, node->name);
     if ((node->roles & ROLE_DATABASE) != 0)
         texts_include(update->arena, &update->new_members, node->name);
-    if (update->own.topology->nodes[0].zone[0] != '\0')
+    if (update->own.topology->nodes[0].zone[0] != '\0' && node->zone[0] == '\0')
         texts_include(update->arena, &update->result.differences,
                       arena_printf(update->arena, "%s.zone: not detected; add it", node->name));
 }

@@ -5,6 +5,7 @@
  */
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "faults/patroni/patroni_keys.h"
@@ -131,18 +132,46 @@ static enum status find_watchdog(struct ha *ha, const json_t *cluster, int64_t t
 }
 
 static void keep_settings(struct ha *ha, struct arena *arena, const struct patroni_config *config,
-                          json_t *slots, const char *version)
+                          const json_t *json, struct texts versions)
 {
     OWNED_JSON json_t *names = json_array();
+    json_t *slots = json_object_get(json, "slots");
 
     ha->settings = patroni_settings(arena, config, ha->topology);
     ha->settings.values = patroni_config_json(config);
-    json_object_set_new(ha->settings.values, "version", json_string(version));
+    json_object_set_new(ha->settings.values, "version", json_string(versions.items[0]));
+    if (versions.count > 1)
+        json_object_set_new(ha->settings.values, "versions", json_from_argv(versions.items));
+    ha->settings.others = patroni_other_settings(arena, json);
+    patroni_read_options(json, &ha->settings);
     json_own(arena, ha->settings.values);
     for (void *at = json_object_iter(slots); at != NULL; at = json_object_iter_next(slots, at))
         json_array_append_new(names, json_string(json_object_iter_key(at)));
     if (json_array_size(names) > 0)
         json_object_set(ha->settings.values, "permanent_slots", names);
+}
+
+static int compare_versions(const void *one, const void *other)
+{
+    return strverscmp(*(const char *const *) one, *(const char *const *) other);
+}
+
+/* Those of all members that have answered, the oldest first; none if one reports none. */
+static struct texts versions_of(struct arena *arena, const struct patroni_replies *members)
+{
+    const char **items = arena_array(arena, members->count + 1, sizeof *items);
+    struct texts versions = {.items = items};
+
+    EACH (member, *members) {
+        const char *version = json_text(json_object_get(member->body, "patroni"), "version", NULL);
+
+        if (version == NULL && member->body != NULL)
+            return (struct texts){0};
+        if (version != NULL && !texts_has(versions, version))
+            items[versions.count++] = version;
+    }
+    qsort(items, versions.count, sizeof *items, compare_versions);
+    return versions;
 }
 
 static bool has_permanent_member_slots(const struct topology *topology, const json_t *slots)
@@ -188,11 +217,12 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
         TRY(patroni_ask_all(ha, scratch, "/patroni", &members, err));
     }
     const json_t *cluster = first_body(&clusters), *member = first_body(&members);
-    const char *version = json_text(json_object_get(member, "patroni"), "version", NULL);
+    const struct texts versions = versions_of(scratch, &members);
+    const char *version = versions.count > 0 ? versions.items[0] : NULL;
     struct patroni_config config = {0};
     if (version != NULL) {
         config = patroni_config_read(first_body(&configs), version);
-        keep_settings(ha, arena, &config, json_object_get(first_body(&configs), "slots"), version);
+        keep_settings(ha, arena, &config, first_body(&configs), versions);
         keep_slot_ttl(ha, first_body(&configs), version);
         ha->settings.max_lag_bytes =
             patroni_number(first_body(&configs), "maximum_lag_on_failover", MAX_LAG_BYTES);
@@ -203,8 +233,7 @@ static enum status patroni_inspect(struct ha *ha, struct arena *arena, struct er
     TRY(refuse_silent(&members, err));
     if (version == NULL)
         return error_set(err, STATUS_REFUSED,
-                         "the REST API on %s does not report a Patroni version",
-                         topology_first(ha->topology, ROLE_DATABASE)->name);
+                         "the REST API of a member does not report a Patroni version");
     TRY(refuse_old(&members, err));
     TRY(refuse_paused(&config, &members, err));
     TRY(refuse_scheduled(cluster, member, err));
@@ -238,7 +267,8 @@ static enum status patroni_state(struct ha *ha, struct arena *arena, struct ha_s
 
         ret_state->manager_problem =
             answer->body != NULL
-                ? patroni_problem(arena, answer->body, &config, ret_state)
+                ? patroni_problem(arena, answer->body, &config,
+                                  ha->settings.sync_sites != SYNC_ALL_SITES, ret_state)
                 : arena_printf(arena, "%s: could not get the cluster state from Patroni (%s)",
                                answer->node->name, answer->problem);
     }
@@ -289,6 +319,14 @@ static enum status patroni_recover(struct ha *ha, int64_t deadline_ns, struct er
     return watch_recover(ha, patroni->watch, deadline_ns, err);
 }
 
+/* Whether it wants a standby that has returned as a synchronous one shows in its next cycles. */
+static enum status patroni_settle(struct ha *ha, struct error *err)
+{
+    return ha->settings.sync_sites == SYNC_ALL_SITES
+               ? STATUS_OK
+               : cluster_pause(ha->cluster, 2 * ha->settings.cycle_ms, err);
+}
+
 static void patroni_end(struct ha *ha)
 {
     struct patroni *patroni = ha->private_state;
@@ -330,5 +368,6 @@ const struct ha_driver ha_patroni = {
     .state = patroni_state,
     .attend = patroni_attend,
     .recover = patroni_recover,
+    .settle = patroni_settle,
     .end = patroni_end,
 };

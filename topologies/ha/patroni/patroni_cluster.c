@@ -2,6 +2,7 @@
 #include "topologies/ha/patroni/patroni_cluster.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
@@ -38,9 +39,11 @@ bool patroni_may_lead(const json_t *member)
     return !opts_out(member, "nofailover", "failover_priority");
 }
 
+/* From 5.0 on, the holder of the lock is "promoted" until its server has left recovery. */
 const char *patroni_leader(const json_t *cluster)
 {
-    return json_text(find(cluster, "role", "leader"), "name", NULL);
+    return json_text(find(cluster, "role", "leader"), "name",
+                     json_text(find(cluster, "role", "promoted"), "name", NULL));
 }
 
 static enum status refuse_node(const json_t *cluster, const struct topology_node *node,
@@ -107,6 +110,7 @@ void patroni_read_tags(const json_t *cluster, struct ha_state *state)
 
         member->never_promoted = !patroni_may_lead(entry);
         member->never_synchronous = !may_be_synchronous(entry);
+        member->site = json_text(entry, "site", NULL);
     }
 }
 
@@ -117,11 +121,13 @@ static bool is_synchronous(const json_t *member)
     return strcmp(role, "sync_standby") == 0 || strcmp(role, "quorum_standby") == 0;
 }
 
+/* Which standbys it takes from which site is for Patroni to say: those that it has named count. */
 const char *patroni_problem(struct arena *arena, const json_t *cluster,
-                            const struct patroni_config *config, const struct ha_state *state)
+                            const struct patroni_config *config, bool by_site,
+                            const struct ha_state *state)
 {
     const char *leader = patroni_leader(cluster);
-    int64_t wanted = 0, synchronous = 0;
+    int64_t wanted = 0, named = 0, synchronous = 0;
 
     if (json_flag(cluster, "pause", false))
         return "Patroni is paused";
@@ -141,9 +147,12 @@ const char *patroni_problem(struct arena *arena, const json_t *cluster,
         if (node == state->primary)
             continue;
         wanted += may_be_synchronous(member) && !state->members[i].cascading;
+        named += is_synchronous(member) || state->members[i].sync;
         /* only a standby that the DCS and the primary both count can be promoted safely */
         synchronous += is_synchronous(member) && state->members[i].sync;
     }
+    if (by_site)
+        wanted = MIN(wanted, MAX(named, 1));
     if (config->synchronous_mode == PATRONI_SYNC_ON && wanted > config->synchronous_node_count)
         wanted = config->synchronous_node_count;
     if (config->synchronous_mode == PATRONI_SYNC_OFF || synchronous >= wanted)

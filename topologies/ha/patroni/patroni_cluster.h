@@ -12,10 +12,14 @@ bool patroni_may_lead(const json_t *member);
 /* STATUS_REFUSED unless the members that can lead are exactly the topology's database nodes. */
 enum status patroni_match_members(const json_t *cluster, const struct topology *topology,
                                   struct error *err);
-/* Notes in each member of `state` what its tags rule out. */
+/* Notes in each member of `state` its site, and what its tags rule out. */
 void patroni_read_tags(const json_t *cluster, struct ha_state *state);
-/* Why Patroni could not handle a failure now, or NULL. `state` has exactly one primary. */
+/*
+ * Why Patroni could not handle a failure now, or NULL. `state` has exactly one primary. `by_site`:
+ * synchronous_cross_site may keep a standby from being synchronous.
+ */
 const char *patroni_problem(struct arena *arena, const json_t *cluster,
-                            const struct patroni_config *config, const struct ha_state *state);
+                            const struct patroni_config *config, bool by_site,
+                            const struct ha_state *state);
 
 #endif

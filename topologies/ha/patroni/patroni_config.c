@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/ha/patroni/patroni_config.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <stdcountof.h>
 #include <stdlib.h>
@@ -78,6 +79,8 @@ struct patroni_config patroni_config_read(const json_t *json, const char *versio
 
     if (patroni_is_at_least(version, 3, 2))
         adjust_timeouts(&config);
+    if (patroni_is_at_least(version, 5, 0))
+        config.primary_race_backoff = at_least(patroni_number(json, "primary_race_backoff", 0), 0);
     return config;
 }
 
@@ -104,12 +107,57 @@ json_t *patroni_config_json(const struct patroni_config *config)
         [PATRONI_SYNC_OFF] = "off", [PATRONI_SYNC_ON] = "on", [PATRONI_SYNC_QUORUM] = "quorum"};
 
     return json_pack(
-        "{s:I, s:I, s:I, s:I, s:s, s:b, s:I, s:b}", "ttl", (json_int_t) config->ttl, "loop_wait",
-        (json_int_t) config->loop_wait, "retry_timeout", (json_int_t) config->retry_timeout,
-        "primary_start_timeout", (json_int_t) config->primary_start_timeout, "synchronous_mode",
+        "{s:I, s:I, s:I, s:I, s:s, s:b, s:I, s:b, s:o*}", "ttl", (json_int_t) config->ttl,
+        "loop_wait", (json_int_t) config->loop_wait, "retry_timeout",
+        (json_int_t) config->retry_timeout, "primary_start_timeout",
+        (json_int_t) config->primary_start_timeout, "synchronous_mode",
         modes[config->synchronous_mode], "synchronous_mode_strict", config->synchronous_mode_strict,
         "synchronous_node_count", (json_int_t) config->synchronous_node_count, "failsafe_mode",
-        config->failsafe_mode);
+        config->failsafe_mode, "primary_race_backoff",
+        config->primary_race_backoff > 0 ? json_integer(config->primary_race_backoff) : NULL);
+}
+
+/*
+ * It leaves out what patroni_config_json() has with its default, what each member's description
+ * has, and the permanent slots, which come and go with their consumers.
+ */
+static void add_others(struct arena *arena, struct values object, const char *prefix, json_t *all)
+{
+    static const char elsewhere[] =
+        "@(ttl|loop_wait|retry_timeout|@(primary|master)_start_timeout|synchronous_mode?(_strict)|"
+        "synchronous_node_count|failsafe_mode|pause|slots|"
+        "postgresql.@(parameters|pg_hba*|pg_ident*|pg_hosts*))";
+
+    EACH_KEY (name, object) {
+        const char *key = arena_printf(arena, "%s%s", prefix, name);
+
+        if (fnmatch(elsewhere, key, FNM_EXTMATCH) == 0)
+            continue;
+        if (values_is_object(values_in(object, name)))
+            add_others(arena, values_in(object, name), arena_printf(arena, "%s.", key), all);
+        else
+            json_object_set_new(all, key, values_member_json(object, name));
+    }
+}
+
+json_t *patroni_other_settings(struct arena *arena, const json_t *json)
+{
+    json_t *all = json_own(arena, json_object());
+
+    add_others(arena, (struct values){json}, "", all);
+    return all;
+}
+
+void patroni_read_options(const json_t *json, struct ha_settings *settings)
+{
+    const char *sites = json_text(json, "synchronous_cross_site", "");
+
+    settings->awaits_end_of_wal = patroni_number(json, "primary_race_backoff", 0) > 0;
+    settings->sets_standby_slots = flag_of(json, "manage_synchronized_standby_slots");
+    settings->sync_sites = strcasecmp(sites, "local_only") == 0            ? SYNC_SAME_SITE
+                           : strcasecmp(sites, "remote_only") == 0         ? SYNC_OTHER_SITES
+                           : fnmatch("prefer_*", sites, FNM_CASEFOLD) == 0 ? SYNC_PREFERRED_SITES
+                                                                           : SYNC_ALL_SITES;
 }
 
 /* ---- predicting ---- */
@@ -140,10 +188,22 @@ static void add_return(struct ha_window *window, const struct patroni_config *co
     add(window, "reconnect", 0, RECONNECT_MS);
 }
 
+/*
+ * Under primary_race_backoff the standbys wait for loop_wait, and their cycle may come a moment
+ * before that is over. They wait on while a primary without its Patroni sends them WAL, and not at
+ * all in a switchover that names its candidate.
+ */
 static void add_takeover(struct ha_window *window, const struct patroni_config *config,
-                         const struct topology *topology, int64_t election_ms)
+                         const struct topology *topology, enum fault_failure failure)
 {
-    add(window, "elect", 0, election_ms);
+    bool released = failure == FAILURE_SWITCHOVER || failure == FAILURE_POSTGRES;
+    int64_t least_s = config->primary_race_backoff > 0 ? config->loop_wait : 0;
+    int64_t most_s =
+        MAX(2 * least_s, failure == FAILURE_MANAGER ? config->primary_race_backoff : 0);
+
+    /* after an expiry, the candidates may ask the old leader, and wait for its answer in vain */
+    add(window, "elect", failure == FAILURE_SWITCHOVER ? 0 : least_s * SECOND_MS,
+        most_s * SECOND_MS + ELECTION_MS + (released ? 0 : API_TIMEOUT_MS));
     add(window, "promote", 0, PROMOTION_MS);
     add_return(window, config, topology, true);
 }
@@ -161,7 +221,7 @@ static void add_crash(struct ha_window *window, const struct patroni_config *con
 {
     add(window, "detect", 0, config->loop_wait * SECOND_MS);
     if (config->primary_start_timeout == 0) {
-        add_takeover(window, config, topology, ELECTION_MS);
+        add_takeover(window, config, topology, FAILURE_POSTGRES);
         return;
     }
     add(window, "restart", 0, CRASH_RECOVERY_MS + config->loop_wait * SECOND_MS);
@@ -181,11 +241,10 @@ bool patroni_predict(const struct patroni_config *config, const struct topology 
         add_crash(&window, config, topology);
     } else if (failure == FAILURE_SWITCHOVER) {
         add(&window, "expire", 0, SHUTDOWN_MS);
-        add_takeover(&window, config, topology, ELECTION_MS);
+        add_takeover(&window, config, topology, failure);
     } else {
         add_expiry(&window, config);
-        /* the candidates may ask the old leader, too, and wait for its answer in vain */
-        add_takeover(&window, config, topology, ELECTION_MS + API_TIMEOUT_MS);
+        add_takeover(&window, config, topology, failure);
     }
     *ret_window = window;
     return true;
@@ -247,8 +306,9 @@ static const char *failover_advice(struct arena *arena, const struct patroni_con
     if (promise_ms == 0 || node_ms <= promise_ms)
         return NULL;
     return arena_printf(arena,
-                        "with ttl %" PRId64 " and loop_wait %" PRId64
+                        "with %sttl %" PRId64 " and loop_wait %" PRId64
                         " a lost node can stop writes for %.1f s, but the promise is %g s: %s",
+                        config->primary_race_backoff > 0 ? "primary_race_backoff, " : "",
                         config->ttl, config->loop_wait, (double) node_ms / SECOND_MS,
                         (double) promise_ms / SECOND_MS, remedy(arena, config, topology));
 }

@@ -11,7 +11,7 @@
 enum patroni_sync { PATRONI_SYNC_OFF, PATRONI_SYNC_ON, PATRONI_SYNC_QUORUM };
 
 struct patroni_config {
-    int64_t ttl, loop_wait, retry_timeout, primary_start_timeout; /* seconds */
+    int64_t ttl, loop_wait, retry_timeout, primary_start_timeout, primary_race_backoff; /* s */
     enum patroni_sync synchronous_mode;
     int64_t synchronous_node_count;
     bool synchronous_mode_strict, failsafe_mode, pause;
@@ -26,6 +26,10 @@ const char *patroni_overridden(struct arena *arena, const json_t *json,
                                const struct patroni_config *config);
 /* By Patroni's names; patroni_config_read() gives the same back. */
 json_t *patroni_config_json(const struct patroni_config *config);
+/* The rest of the answer of GET /config, for ha_settings.others. The arena owns it. */
+json_t *patroni_other_settings(struct arena *arena, const json_t *json);
+/* Fills in what that answer says about sites, slots and the leader race. */
+void patroni_read_options(const json_t *json, struct ha_settings *settings);
 bool patroni_predict(const struct patroni_config *config, const struct topology *topology,
                      enum fault_failure failure, struct ha_window *ret_window);
 /* Everything but `values` and `watchdog_ms`. */

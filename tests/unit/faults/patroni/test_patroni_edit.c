@@ -212,9 +212,23 @@ START_TEST(ignore_slots_goes_with_its_last_entry)
 }
 END_TEST
 
+START_TEST(sites_and_the_backoff_need_patroni_5)
+{
+    const json_t *changes =
+        changes_of("synchronous_cross_site=remote_only, primary_race_backoff=30");
+    json_t *none = NULL;
+
+    ck_assert_int_eq(patroni_keys_check_version(changes, "n1", "4.1.6", NULL), STATUS_UNSUPPORTED);
+    ck_assert_int_eq(patroni_keys_check_version(changes, "n1", "5.0.0", NULL), STATUS_OK);
+    ck_assert_int_eq(patroni_keys_parse("synchronous_cross_site=remote", &none, NULL),
+                     STATUS_INVALID);
+}
+END_TEST
+
 TEST_MAIN("edits of Patroni's configuration", 10, setup, teardown,
           ignore_slots_goes_with_its_last_entry,
           an_undo_restores_values_and_removes_what_was_absent, what_others_have_set_is_left_alone,
           two_nodes_do_not_restore_each_others_value, an_overwritten_list_of_slots_is_repaired,
           commas_inside_a_value_separate_nothing, bad_keys_and_values_are_refused_with_the_reason,
-          a_long_loop_wait_of_the_cluster_is_refused_before_the_run, quorum_needs_patroni_4)
+          a_long_loop_wait_of_the_cluster_is_refused_before_the_run, quorum_needs_patroni_4,
+          sites_and_the_backoff_need_patroni_5)

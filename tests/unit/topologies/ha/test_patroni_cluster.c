@@ -21,13 +21,14 @@ static struct ha_member members[] = {{.node = &nodes[0], .primary = true},
 static const struct ha_state state = {.primary = &nodes[0], .count = 3, .members = members};
 static struct patroni_config config = {.synchronous_mode = PATRONI_SYNC_QUORUM,
                                        .synchronous_node_count = 1};
+static bool by_site;
 static struct arena *arena;
 static json_t *cluster;
 static struct error err;
 
 static const char *problem(void)
 {
-    return patroni_problem(arena, cluster, &config, &state);
+    return patroni_problem(arena, cluster, &config, by_site, &state);
 }
 
 static enum status match(void)
@@ -243,6 +244,29 @@ START_TEST(tags_rule_out_promotion_and_synchronous_replication)
 }
 END_TEST
 
+START_TEST(a_member_holds_the_lock_while_it_is_promoted)
+{
+    change_member(cluster, 0, "{'role':'replica'}");
+    change_member(cluster, 1, "{'role':'promoted','state':'running'}");
+    ck_assert_pstr_eq(patroni_leader(cluster), "n2");
+}
+END_TEST
+
+START_TEST(by_site_the_standbys_that_patroni_has_named_are_enough)
+{
+    change_member(cluster, 1, "{'role':'replica'}");
+    members[1].sync = false;
+    ck_assert_pstr_eq(problem(), "Patroni has made 1 of 2 standbys synchronous");
+    by_site = true;
+    ck_assert_pstr_eq(problem(), NULL);
+    members[1].sync = true; /* the DCS does not have it yet */
+    ck_assert_pstr_eq(problem(), "Patroni has made 1 of 2 standbys synchronous");
+    change_member(cluster, 2, "{'role':'replica'}");
+    members[1].sync = members[2].sync = false;
+    ck_assert_pstr_eq(problem(), "Patroni has made 0 of 1 standbys synchronous");
+}
+END_TEST
+
 TEST_MAIN("patroni_cluster", 10, setup, teardown, the_leader_of_a_standby_cluster_is_no_leader,
           a_node_that_is_no_member_is_refused, a_member_outside_the_topology_must_not_be_promotable,
           a_pause_is_a_problem, the_primary_must_hold_the_lock, every_member_must_run,
@@ -251,4 +275,6 @@ TEST_MAIN("patroni_cluster", 10, setup, teardown, the_leader_of_a_standby_cluste
           synchronous_node_count_is_limited_by_the_standbys_there_are,
           a_switchover_names_the_member_that_took_the_lock,
           a_refusal_differs_from_an_unclear_answer, nofailover_goes_before_failover_priority,
-          a_priority_may_be_quoted, tags_rule_out_promotion_and_synchronous_replication)
+          a_priority_may_be_quoted, tags_rule_out_promotion_and_synchronous_replication,
+          a_member_holds_the_lock_while_it_is_promoted,
+          by_site_the_standbys_that_patroni_has_named_are_enough)

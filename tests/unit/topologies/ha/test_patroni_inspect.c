@@ -168,9 +168,41 @@ START_TEST(permanent_slots_are_named_if_there_are_any)
 }
 END_TEST
 
+START_TEST(every_members_version_is_kept)
+{
+    change(0, "/patroni", "{'patroni':{'version':'5.0.0'}}");
+    change(1, "/patroni", "{'patroni':{'version':'4.1.10'}}");
+    ck_assert_int_eq(inspect(), STATUS_OK);
+    OWNED_JSON json_t *all = quoted_json("['4.1.5','4.1.10','5.0.0']");
+    ck_assert_str_eq(json_text(scene.settings.values, "version", ""), "4.1.5");
+    ck_assert(json_equal(json_object_get(scene.settings.values, "versions"), all));
+}
+END_TEST
+
+START_TEST(a_backoff_defers_the_election_and_spares_the_primary)
+{
+    struct ha_window window = {0};
+    int64_t without_ms = scene.settings.failover_ms;
+
+    ck_assert(!scene.settings.awaits_end_of_wal);
+    for (size_t i = 0; i < 3; i++) {
+        change(i, "/config", "{'primary_race_backoff':60}");
+        change(i, "/patroni", "{'patroni':{'version':'5.0.0'}}");
+    }
+    ck_assert_int_eq(inspect(), STATUS_OK);
+    ck_assert(scene.settings.awaits_end_of_wal);
+    ck_assert(scene.driver->predict(&scene, FAILURE_NODE, &window));
+    ck_assert_int_eq(window.min_ms, 40000);
+    ck_assert_int_eq(window.max_ms, without_ms + 20000);
+    ck_assert(scene.driver->predict(&scene, FAILURE_MANAGER, &window));
+    ck_assert_int_eq(window.max_ms, without_ms + 60000);
+}
+END_TEST
+
 TEST_MAIN("patroni_inspect", 20, setup, teardown, the_settings_are_kept_and_predict,
           the_leaders_watchdog_counts_and_must_be_known, a_paused_cluster_is_refused,
           a_member_that_is_still_paused_is_refused, any_missing_answer_is_refused,
           a_standby_cluster_and_a_scheduled_switchover_are_refused,
           the_cluster_is_healthy_only_in_the_view_of_every_member,
-          a_member_before_version_3_is_refused, permanent_slots_are_named_if_there_are_any)
+          a_member_before_version_3_is_refused, permanent_slots_are_named_if_there_are_any,
+          every_members_version_is_kept, a_backoff_defers_the_election_and_spares_the_primary)
