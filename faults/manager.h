@@ -36,6 +36,13 @@ struct node_manager {
                               struct error *err);
     enum status (*rewind_logins)(const struct managed_node *node, int64_t deadline_ns,
                                  json_t **ret_reply, struct error *err);
+    /*
+     * What it configures differently by role, with secrets: {"settings": {NAME: BY_ROLE}, "files":
+     * {"pg_hba.conf": BY_ROLE}}, where BY_ROLE is {"primary": VALUE, "standby": VALUE}. A setting's
+     * value is a text or null. A file's is a list of its rules, each as [rule, secret options].
+     */
+    enum status (*read_roles)(const struct managed_node *node, int64_t deadline_ns,
+                              json_t **ret_roles, struct error *err);
 
     /* A `change` of its configuration is the member `name` of a fault's record. */
     enum status (*apply)(const json_t *change, int64_t deadline_ns, struct error *err);

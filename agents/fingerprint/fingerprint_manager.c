@@ -14,18 +14,55 @@
 
 enum { ASK_MS = 5000 };
 
-static void mark_generated_lines(struct arena *arena, const struct node_manager *manager,
+static bool mark_generated_lines(struct arena *arena, const struct node_manager *manager,
                                  json_t *lines)
 {
     const char *header = manager->file_header, *name;
+    bool found = false;
     json_t *line;
 
     json_object_foreach(lines, name, line)
     {
         const char *text = fingerprint_text(arena, json_text(line, "file", ""));
-        if (text != NULL && strncmp(text, header, strlen(header)) == 0)
-            json_object_set_new(line, arena_printf(arena, "_%s", manager->name), json_true());
+        if (text == NULL || strncmp(text, header, strlen(header)) != 0)
+            continue;
+        json_object_set_new(line, arena_printf(arena, "_%s", manager->name), json_true());
+        found = true;
     }
+    return found;
+}
+
+/* A line of ALTER SYSTEM holds in every role. */
+static void drop_settings(json_t *section, const json_t *names)
+{
+    const char *name;
+    json_t *item;
+    void *next;
+
+    json_object_foreach_safe(section, next, name, item)
+    {
+        EACH_KEY (dropped, (struct values){names})
+            if (strcasecmp(name, dropped) == 0 &&
+                strstr(json_text(item, "file", ""), "postgresql.auto.conf") == NULL) {
+                json_object_del(section, name);
+                break;
+            }
+    }
+}
+
+/* A failover changes them. If they cannot be read, they stay, and such a change is reported. */
+static void drop_role_settings(const struct node_manager *manager, const struct method_call *call,
+                               json_t *fingerprint)
+{
+    const struct managed_node node = session_managed_node(call->session);
+    OWNED_JSON json_t *roles = NULL;
+
+    if (manager->read_roles == NULL ||
+        manager->read_roles(&node, call->deadline_ns, &roles, &(struct error){0}) != STATUS_OK)
+        return;
+    drop_settings(json_object_get(fingerprint, "settings"), json_object_get(roles, "settings"));
+    drop_settings(json_object_get(fingerprint, "file_settings"),
+                  json_object_get(roles, "settings"));
 }
 
 static json_t *item_of(const json_t *value, bool secret)
@@ -68,8 +105,9 @@ enum status fingerprint_manager(const struct method_call *call, json_t *fingerpr
     struct error why = {0};
 
     EACH_MANAGER (writer) /* also one that the topology does not name */
-        if (writer->file_header != NULL)
-            mark_generated_lines(arena, writer, json_object_get(fingerprint, "file_settings"));
+        if (writer->file_header != NULL &&
+            mark_generated_lines(arena, writer, json_object_get(fingerprint, "file_settings")))
+            drop_role_settings(writer, call, fingerprint);
     if (json_object_get(fingerprint, "roles") == NULL) /* it is no primary */
         return STATUS_OK;
     const struct node_manager *manager = node_manager_find(call->session->ha.process);

@@ -168,11 +168,37 @@ static void add_queue_max(const struct session *session, json_t *facts)
                             json_integer(bytes.value));
 }
 
+/* If the manager does not answer, its own rule refuses a run, and the server is taken as it is. */
+static void take_roles(struct arena *arena, const struct method_call *call, PGconn *connection,
+                       struct roles *ret_roles, json_t *settings)
+{
+    if (roles_read(arena, call->session, connection, call->deadline_ns, ret_roles,
+                   &(struct error){0}) != STATUS_OK)
+        return;
+    EACH (setting, ret_roles->settings)
+        if (json_object_get(settings, setting->name) != NULL)
+            json_object_set_new(settings, setting->name, json_lossy_string(setting->value));
+}
+
+/* A setting of the workload's role or database overrides that of the server. */
+static void take_read_only(const struct roles *roles, json_t *facts)
+{
+    static const char name[] = "default_transaction_read_only";
+    const struct values own = values_in((struct values){facts}, "own_settings");
+    const char *value = roles_value(roles, name, NULL);
+
+    for (size_t i = 0; i < values_count(own); i++)
+        if (text_equals(values_text(values_at(own, i), "setting"), name))
+            return;
+    if (value != NULL)
+        json_object_set_new(json_object_get(facts, "workload"), "read_only", json_string(value));
+}
+
 /* The settings as they are without what a control session sets for itself. */
-static enum status ask_server(const struct method_call *call, json_t **ret_facts, struct error *err)
+static enum status ask_server(struct arena *arena, const struct method_call *call,
+                              json_t **ret_facts, struct roles *ret_roles, struct error *err)
 {
     OWNED_PG PGconn *connection = NULL;
-    OWNED_ARENA struct arena *arena = arena_new();
     const char *names = setting_names(arena);
     json_t *size = NULL, *locales = NULL;
     char pause[32] = "";
@@ -181,6 +207,7 @@ static enum status ask_server(const struct method_call *call, json_t **ret_facts
     TRY(pg_query(connection, "RESET synchronous_commit", call->deadline_ns, NULL, err));
     TRY(local_server_json_query(connection, server_query, 1, &names, call->deadline_ns, ret_facts,
                                 err));
+    take_roles(arena, call, connection, ret_roles, json_object_get(*ret_facts, "settings"));
     TRY(postgres_query_json(connection, size_query, call->deadline_ns, &size, err));
     json_object_update_new(*ret_facts, size);
     if (postgres_query_json(connection, recycled_query, call->deadline_ns, &size,
@@ -357,7 +384,9 @@ static enum status ask_through_url(const struct method_call *call, json_t **ret_
 enum status postgres_preflight(const struct method_call *call, json_t **ret_result,
                                struct error *err)
 {
+    OWNED_ARENA struct arena *arena = arena_new();
     OWNED_JSON json_t *facts = NULL;
+    struct roles roles = {0};
     json_t *layout = NULL;
     struct error ignored = {0};
 
@@ -367,13 +396,14 @@ enum status postgres_preflight(const struct method_call *call, json_t **ret_resu
         *ret_result = json_incref(facts);
         return STATUS_OK;
     }
-    enum status status = ask_server(call, &facts, err);
+    enum status status = ask_server(arena, call, &facts, &roles, err);
     if (status == STATUS_OK)
         status = postgres_record_layout(call, &layout, err);
     if (status != STATUS_OK)
         return error_context(err, "could not run the preflight on %s", call->session->node);
     json_object_set_new(facts, "layout", layout);
     add_logins(call, facts);
+    take_read_only(&roles, facts);
     add_volumes(call->session, facts);
     if (ask_database(call, facts, &ignored) != STATUS_OK)
         json_object_set_new(facts, "database_error", json_from_error(&ignored));

@@ -2,11 +2,13 @@
 """Reads a running Patroni's configuration with Patroni's own code, and calls its REST API.
 
 patroni.sh starts it with the arguments PID DATA ACTION [ARGUMENT...] and the process's environment
-on descriptor 3. It exits with 10 if DATA is not that Patroni's data directory.
+on descriptor 3. It exits with 10 if DATA is not that Patroni's data directory, and so does the action
+"roles" if nothing depends on the role.
 """
 import base64
 import contextlib
 import http.client
+import ipaddress
 import json
 import logging
 import os
@@ -25,6 +27,8 @@ SECRET_KEY = re.compile(r"(passw(or)?d|secret|secret_?\w*key|token|^auth|^auth_d
 SECRET_VALUE = re.compile(r"""((?:passw(?:or)?d|_pass|secret|token|_key)\w*\s*=\s*)('[^']*'|"[^"]*"|\S+)""",
                           re.I)
 URL_PASSWORD = re.compile(r"(://[^/:@\s]*:)[^@\s]+(?=@)")
+HBA_KEYS = ("pg_hba", "pg_hba_primary", "pg_hba_replica", "pg_hba_standby_leader")
+ROLES = ("primary", "replica")
 TIMEOUT_S = 20
 # As a patch, it writes nothing, but reads the DCS instead of a cache and starts Patroni's next cycle.
 NO_CHANGE = {"ordeal_no_such_key": None}
@@ -53,7 +57,7 @@ def split_at_nul(data: bytes) -> List[str]:
 
 
 class Patroni:
-    """Takes over the process's environment, directory and module path, and loads its configuration."""
+    """Takes over the process's environment, directory and module path."""
 
     def __init__(self, pid: int) -> None:
         self.pid = pid
@@ -69,6 +73,8 @@ class Patroni:
         self.program = None if "-m" in words else os.path.abspath(program)
         self.path = os.path.abspath(paths[0]) if paths else None
         sys.path[0] = os.path.dirname(os.path.realpath(self.program)) if self.program else ""
+
+    def load(self) -> None:
         from patroni.config import Config
         self.config = Config(self.path or "")
 
@@ -81,11 +87,24 @@ class Patroni:
         paths = [os.path.join(self.path, name) for name in sorted(os.listdir(self.path))]
         return [path for path in paths if path.endswith((".yml", ".yaml")) and os.path.isfile(path)]
 
+    def mentions_roles(self, data: str) -> bool:
+        """A search of the text, because importing Patroni takes a second."""
+        texts = [os.fsencode(os.getenv("PATRONI_CONFIGURATION", ""))]
+        for path in self.files() + [os.path.join(data, "patroni.dynamic.json")]:
+            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
+                texts.append(file.read())
+        return any(re.search(rb"(parameters|pg_hba|pg_ident|pg_hosts)_(primary|replica)", text) for text in texts)
 
-def sets_hba(path: str) -> bool:
-    import yaml
-    with open(path) as file:
-        return "pg_hba" in (yaml.safe_load(file).get("postgresql") or {})
+    def section(self, role: str) -> Dict[str, Any]:
+        """The section postgresql in that role. Before Patroni 5, it is the same in all roles."""
+        if not hasattr(self.config, "build_effective_postgresql_configuration"):
+            return self.config["postgresql"]
+        from patroni.postgresql.misc import PostgresqlRole
+        return self.config.build_effective_postgresql_configuration(PostgresqlRole(role))
+
+    def role(self) -> str:
+        signal_file = os.path.join(self.config["postgresql"]["data_dir"], "standby.signal")
+        return "replica" if os.path.exists(signal_file) else "primary"
 
 
 def is_local(family: int, address: str) -> bool:
@@ -168,25 +187,89 @@ def show(value: Any) -> None:
     print(json.dumps(without_secrets(value), default=str))
 
 
-def hba_source(patroni: Patroni) -> str:
-    section = patroni.config["postgresql"]
+def written_hba(patroni: Patroni, role: str) -> List[str]:
+    """What Patroni writes to pg_hba.conf in that role. Without any rules, it leaves the file alone."""
+    section = patroni.section(role)
     directory = os.path.abspath(section.get("config_dir") or section["data_dir"])
     hba_file = os.path.join(directory, section["parameters"].get("hba_file") or "pg_hba.conf")
-    if not section.get("pg_hba") or hba_file != os.path.join(directory, "pg_hba.conf"):
-        return "file"
-    if "pg_hba" not in patroni.config._local_configuration.get("postgresql", {}):
+    return (section.get("pg_hba") or []) if hba_file == os.path.join(directory, "pg_hba.conf") else []
+
+
+def hba_place(patroni: Patroni, key: str) -> str:
+    """Where that list is kept: "dcs", "environment", or the last file that sets it."""
+    import yaml
+    if key not in patroni.config._local_configuration.get("postgresql", {}):
         return "dcs"
-    return "local" if patroni.path else "environment"
+    for path in reversed(patroni.files()):
+        with open(path) as file:
+            if key in (yaml.safe_load(file).get("postgresql") or {}):
+                return path
+    return "environment"
+
+
+def hba_places(patroni: Patroni) -> List[str]:
+    if not any(written_hba(patroni, role) for role in ROLES):
+        return []
+    return sorted({hba_place(patroni, key) for key in HBA_KEYS if patroni.config["postgresql"].get(key)})
+
+
+def primary_hba(patroni: Patroni) -> Dict[str, str]:
+    """The key and the kind of place of the rules that a primary has."""
+    key = "pg_hba" if patroni.section("primary").get("pg_hba") == patroni.config["postgresql"].get("pg_hba") \
+        else "pg_hba_primary"
+    place = hba_place(patroni, key) if written_hba(patroni, "primary") else "file"
+    return {"hba_key": key, "hba_source": "local" if os.path.isabs(place) else place}
 
 
 def describe(patroni: Patroni) -> None:
     from patroni.version import __version__
-    files = patroni.files()
     show({"pid": patroni.pid, "version": __version__,
           "program": patroni.program, "python": sys.executable, "config_path": patroni.path,
-          "config_files": files, "hba_config_file": next(filter(sets_hba, reversed(files)), None),
-          "hba_source": hba_source(patroni), "local": patroni.config._local_configuration,
-          "config": patroni.config.copy()})
+          "config_files": patroni.files(), "hba_places": hba_places(patroni),
+          "hba_written": bool(written_hba(patroni, patroni.role())),
+          "hba_by_role": [written_hba(patroni, role) for role in ROLES],
+          "local": patroni.config._local_configuration, "config": patroni.config.copy()})
+
+
+def hba_row(words: List[str]) -> List[str]:
+    """In the spelling of pg_hba_file_rules, which has a mask for each numeric address."""
+    with contextlib.suppress(ValueError, IndexError):
+        count = 1 if "/" in words[3] else 2
+        address = ipaddress.ip_interface("/".join(words[3:3 + count]))
+        words = words[:3] + [f"{address.ip}/{address.netmask}"] + words[3 + count:]
+    count = 4 if words[0] == "local" else 5
+    shown = [word for word in words[count:] if re.match("(map|clientcert|clientname)=", word)]
+    return [" ".join(words[:count] + shown), " ".join(word for word in words[count:] if word not in shown)]
+
+
+def file_rows(key: str, lines: List[str]) -> List[List[str]]:
+    """Each line as the part that may be shown, and the part that may hold a secret."""
+    rows = []
+    for line in lines:
+        words = [word.replace('"', "") for word in re.findall(r'''#.*|(?:"[^"]*"|,\s*|[^\s#])+''', str(line))]
+        words = [re.sub(r",\s+", ",", word) for word in words if not word.startswith("#")]
+        count = 3 if key == "pg_ident" else 1
+        if words:
+            rows.append(hba_row(words) if key == "pg_hba" else [" ".join(words[:count]), " ".join(words[count:])])
+    return rows
+
+
+def roles(patroni: Patroni) -> None:
+    """What depends on the role, with its secrets, for the agent alone. See faults/manager.h."""
+    sections = [patroni.section(role) for role in ROLES]
+    settings = [{name.lower(): str(value) for name, value in section["parameters"].items() if value is not None}
+                for section in sections]
+    # In synchronous mode, Patroni replaces this one.
+    names = {name for name, _ in settings[0].items() ^ settings[1].items()} - {"synchronous_standby_names"}
+    files = {}
+    for key in ("pg_hba", "pg_ident", "pg_hosts"):
+        primary, replica = (written_hba(patroni, role) if key == "pg_hba" else section.get(key) or []
+                            for role, section in zip(ROLES, sections))
+        if primary != replica:  # in a role without a list, the file stays as the other role has left it
+            files[key + ".conf"] = {"primary": file_rows(key, primary or replica),
+                                    "standby": file_rows(key, replica or primary)}
+    print(json.dumps({"settings": {name: {"primary": settings[0].get(name), "standby": settings[1].get(name)}
+                                   for name in names}, "files": files}))
 
 
 def request(patroni: Patroni, method: str, path: str) -> None:
@@ -217,14 +300,15 @@ def patch_config(patroni: Patroni, change: Dict[str, Any]) -> Dict[str, Any]:
 
 
 def set_hba(patroni: Patroni) -> None:
-    """Replaces the marked rules of the dynamic configuration. It never creates the list."""
+    """Replaces the marked rules in each list of the dynamic configuration. It never creates one."""
     wanted = json.load(sys.stdin)
-    present = (patch_config(patroni, NO_CHANGE).get("postgresql") or {}).get("pg_hba") or []
-    if wanted["rules"] and not present:
+    section = patch_config(patroni, NO_CHANGE).get("postgresql") or {}
+    lists = {key: wanted["rules"] + [rule for rule in section[key] if not str(rule).rstrip().endswith(wanted["mark"])]
+             for key in HBA_KEYS if section.get(key)}
+    if wanted["rules"] and not lists:
         sys.exit("it has no postgresql.pg_hba")
-    rules = wanted["rules"] + [rule for rule in present if not str(rule).rstrip().endswith(wanted["mark"])]
-    if rules != present:
-        patch_config(patroni, {"postgresql": {"pg_hba": rules}})
+    if any(rules != section[key] for key, rules in lists.items()):
+        patch_config(patroni, {"postgresql": lists})
 
 
 def wake(patroni: Patroni) -> None:
@@ -303,19 +387,23 @@ def rewind_logins(patroni: Patroni) -> None:
             other_members(patroni)))
     show({"entry": entry, "user": login["user"], "database": login["dbname"], "logins": logins,
           "credential": next((key for key in ("password", "sslcert") if login.get(key)), "none"),
-          "hba_source": hba_source(patroni), "use_pg_rewind": bool(section.get("use_pg_rewind")),
+          **primary_hba(patroni), "use_pg_rewind": bool(section.get("use_pg_rewind")),
           "missing_copiers": missing_copiers(section),
           "rebuilds": bool(section.get("remove_data_directory_on_diverged_timelines"))})
 
 
 ACTIONS = {"describe": describe, "request": request, "superuser": superuser, "api-password": api_password,
-           "set-hba": set_hba, "wake": wake, "reload": reload, "rewind-logins": rewind_logins}
+           "set-hba": set_hba, "wake": wake, "reload": reload, "rewind-logins": rewind_logins, "roles": roles}
 
 
-def load(pid: int) -> Patroni:
+def load(pid: int, data: str, action: str) -> Patroni:
     """A parser's message may quote a line with a password, so only its position is reported."""
     try:
-        return Patroni(pid)
+        patroni = Patroni(pid)
+        if action == "roles" and not patroni.mentions_roles(data):
+            sys.exit(10)
+        patroni.load()
+        return patroni
     except (OSError, ImportError) as error:
         reason = str(error)
     except Exception as error:
@@ -326,7 +414,7 @@ def load(pid: int) -> Patroni:
 
 def main(pid: str, data: str, action: str, *arguments: str) -> None:
     logging.disable(logging.CRITICAL)
-    patroni = load(int(pid))
+    patroni = load(int(pid), data, action)
     if not patroni.manages(data):
         sys.exit(10)
     ACTIONS[action](patroni, *arguments)

@@ -22,6 +22,7 @@
 #include "lib/os/process.h"
 
 enum { MISC_MAJOR = 10, WATCHDOG_MINOR = 130 };
+enum { NO_SUCH_PATRONI = 10 }; /* exit code of patroni_run */
 
 #define LOCAL(node) (&(const struct patroni_target){&(node)->api, (node)->member, true})
 
@@ -68,8 +69,8 @@ static enum status switchover(const struct managed_node *node, const char *leade
 }
 
 /* The session only selects the local Patroni, which supplies the credentials and the addresses. */
-static enum status rewind_logins(const struct managed_node *node, int64_t deadline_ns,
-                                 json_t **ret_reply, struct error *err)
+static enum status run_action(const struct managed_node *node, const char *action,
+                              int64_t deadline_ns, json_t **ret_reply, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_RESULT struct process_result result = {0};
@@ -78,13 +79,36 @@ static enum status rewind_logins(const struct managed_node *node, int64_t deadli
         return error_set(err, STATUS_UNSUPPORTED, "this node is not a member of a Patroni cluster");
     const char *script = container_script(arena, node->data_directory,
                                           arena_printf(arena, "%s" PATRONI_RUN, patroni_sh));
-    const char *const argv[] = {
-        "sh", "-c", script, "sh", patroni_py, node->data_directory, "rewind-logins", NULL};
+    const char *const argv[] = {"sh",   "-c", script, "sh", patroni_py, node->data_directory,
+                                action, NULL};
     const struct process_spec spec = {.argv = argv,
                                       .timeout_ms = deadline_left_ms(deadline_ns) + 1};
-    if (process_run(&spec, &result, err) != STATUS_OK)
-        return error_context(err, "could not try Patroni's rewind login");
+    enum status status = process_run(&spec, &result, err);
+    if (status != STATUS_OK)
+        return result.exit_code == NO_SUCH_PATRONI ? STATUS_NOT_FOUND : status;
     return json_parse_text(buffer_text(&result.output), result.output.length, ret_reply, err);
+}
+
+static enum status rewind_logins(const struct managed_node *node, int64_t deadline_ns,
+                                 json_t **ret_reply, struct error *err)
+{
+    if (run_action(node, "rewind-logins", deadline_ns, ret_reply, err) != STATUS_OK)
+        return error_context(err, "could not try Patroni's rewind login");
+    return STATUS_OK;
+}
+
+static enum status read_roles(const struct managed_node *node, int64_t deadline_ns,
+                              json_t **ret_roles, struct error *err)
+{
+    struct error why = {0};
+    enum status status = run_action(node, "roles", deadline_ns, ret_roles, &why);
+
+    if (status == STATUS_NOT_FOUND)
+        *ret_roles = json_pack("{s:{}, s:{}}", "settings", "files");
+    else if (status != STATUS_OK)
+        return error_set(err, status, "could not read Patroni's configuration for each role: %s",
+                         why.message);
+    return STATUS_OK;
 }
 
 /* --- the watchdog ---------------------------------------------------------------------------- */
@@ -345,6 +369,7 @@ const struct node_manager node_manager_patroni = {
     .request = request,
     .switchover = switchover,
     .rewind_logins = rewind_logins,
+    .read_roles = read_roles,
     .apply = apply,
     .revert = revert,
     .is_applied = is_applied,

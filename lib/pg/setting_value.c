@@ -2,6 +2,7 @@
 #include "lib/pg/setting_value.h"
 
 #include <ctype.h>
+#include <math.h>
 #include <stdcountof.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,4 +67,18 @@ const char *setting_as_in_view(struct arena *arena, const char *type, const char
     for (char *at = lower; *at != '\0'; at++)
         *at = (char) tolower((unsigned char) *at);
     return lower;
+}
+
+const char *setting_as_shown(struct arena *arena, const char *unit, const char *value)
+{
+    static const char *const sizes[] = {"TB", "GB", "MB", "kB", "B", NULL};
+    static const char *const times[] = {"d", "h", "min", "s", "ms", "us", NULL};
+    double amount = 0;
+
+    if (unit[0] == '\0' || !setting_amount(value, unit, &amount) || amount <= 0)
+        return value;
+    const char *const *larger = strchr(unit, 'B') != NULL ? sizes : times;
+    while (larger[1] != NULL && fmod(amount, size_of(*larger)) > 0)
+        larger++;
+    return arena_printf(arena, "%.15g%s", amount / size_of(*larger), *larger);
 }

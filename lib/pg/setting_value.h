@@ -12,5 +12,7 @@ bool setting_values_equal(const char *type, const char *unit, const char *left, 
 /* As the column `setting` of pg_settings spells it. */
 const char *setting_as_in_view(struct arena *arena, const char *type, const char *unit,
                                const char *value);
+/* Such a value as SHOW spells it: in the largest unit that leaves no fraction. */
+const char *setting_as_shown(struct arena *arena, const char *unit, const char *value);
 
 #endif

@@ -10,6 +10,8 @@
 
 /* In a fact of postgres.describe, a blank, a keyed hash and "]" follow this. */
 #define MEMBER_HIDDEN "[hidden"
+/* Ends the name of a fact that a member has only if it depends on the role. */
+#define MEMBER_OF_STANDBY " as a standby"
 
 enum protocol_flag {
     INLINE = 0,          /* the agent replies at once */

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/rpc/keyed_hash.h"
 #include "orchestrator/scenario/scenario_reading.h"
@@ -192,4 +193,24 @@ struct values member_description(const struct facts *facts, const struct node_fa
     }
     add_host(facts, node, description);
     return (struct values){description};
+}
+
+static struct values described(const struct facts *facts, const struct topology_node *node)
+{
+    return member_description(facts, &facts->nodes[node - facts->topology->nodes]);
+}
+
+bool member_answers_as_primary(const struct audit *audit, const struct topology_node *node)
+{
+    static const char rules[] = "logins.pg_hba.conf";
+    const struct topology_node *primary = audit->facts->state.primary;
+    const struct values own = described(audit->facts, node);
+
+    if (node == primary || values_text(own, "logins.pg_hba.conf" MEMBER_OF_STANDBY) == NULL)
+        return true;
+    if (primary == NULL ||
+        !text_equals(values_text(own, rules), values_text(described(audit->facts, primary), rules)))
+        audit_unchecked(audit, "%s has other pg_hba rules as a standby than as the primary",
+                        node->name);
+    return false;
 }

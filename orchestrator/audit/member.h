@@ -20,6 +20,12 @@ void members_ask(struct facts *facts);
 void members_ask_application(struct facts *facts);
 /* Empty if it is unknown. */
 struct values member_description(const struct facts *facts, const struct node_facts *node);
+/*
+ * Does a login to it show what it would admit as the primary? A standby may have other rules.
+ * Unless its rules as the primary are those of the present one, this then reports the audit as not
+ * checked.
+ */
+bool member_answers_as_primary(const struct audit *audit, const struct topology_node *node);
 /* Descriptions can be compared in their hidden values only if this is the same. */
 const char *member_key_id(const struct facts *facts);
 /* As an agent hides a value; NULL if the orchestrator's key cannot be read. */

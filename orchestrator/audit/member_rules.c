@@ -255,7 +255,8 @@ static void replication_logins(const struct audit *audit)
     const struct ha_state *state = &audit->facts->state;
 
     for (size_t i = 0; i < state->count; i++)
-        if (member_may_lead(&state->members[i]) && state->members[i].running)
+        if (member_may_lead(&state->members[i]) && state->members[i].running &&
+            member_answers_as_primary(audit, state->members[i].node))
             check_replication_to(audit, state->members[i].node);
 }
 
@@ -282,14 +283,19 @@ static void check_application(const struct audit *audit, const char *load,
 
     EACH (login, reply->logins)
         direct = direct || login->error == NULL;
-    EACH (login, reply->logins)
+    EACH (login, reply->logins) {
+        const struct topology_node *node = topology_node(audit->topology, login->node);
+
+        if (node == NULL || !member_answers_as_primary(audit, node))
+            continue;
         if (login->refused && direct)
-            audit_found_with(audit, topology_node(audit->topology, login->node), NULL,
+            audit_found_with(audit, node, NULL,
                              "load %s cannot log in as %s (%s); with it as the primary, the "
                              "application would be locked out",
                              load, reply->user, login->error);
         else if (login->error != NULL)
             audit_unchecked(audit, "load %s on %s: %s", load, login->node, login->error);
+    }
 }
 
 static void application_logins(const struct audit *audit)

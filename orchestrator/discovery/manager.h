@@ -8,11 +8,14 @@
 struct describing;
 struct survey;
 
-/* Where the pg_hba rules of a server are kept. */
+/* Where a manager keeps the pg_hba rules that a server has in any of its roles. */
 struct hba_source {
-    enum hba_place { HBA_IN_FILE, HBA_IN_MANAGER_FILE, HBA_IN_DCS } place;
-    const char *file; /* of the manager, if one has rules; else NULL */
-    int64_t cycle_s;  /* how often the manager applies its configuration */
+    bool in_dcs;
+    struct texts files; /* of the manager's configuration */
+    bool written;       /* the manager writes pg_hba.conf in the server's present role */
+    /* If the rules depend on the role, an array with those of each role; else NULL. */
+    const json_t *by_role;
+    int64_t cycle_s; /* how often the manager applies its configuration */
 };
 
 struct manager {
@@ -35,8 +38,8 @@ struct manager {
     int64_t (*longest_failover_ms)(const struct describing *describing);
 
     /* Optional: it may write pg_hba.conf. Needs the actions `set-hba`, `wake` and `reload`. */
-    enum status (*locate_hba)(const json_t *description, struct hba_source *ret_source,
-                              struct error *err);
+    enum status (*locate_hba)(struct arena *arena, const json_t *description,
+                              struct hba_source *ret_source, struct error *err);
     /* As hba_conf_edit(), for its own file. No error quotes the text, which holds passwords. */
     enum status (*edit_hba)(struct arena *arena, const char *text, const json_t *rules,
                             const char **ret_text, struct error *err);

@@ -4,9 +4,9 @@
  *
  *     version           Patroni's
  *     config            the effective configuration: files and variables over the dynamic one
- *     hba_config_file   the last of those files that sets postgresql.pg_hba, or null
- *     hba_source        where the rules in force are kept: "dcs", "local" (that file),
- *                       "environment", or "file" if Patroni does not write pg_hba.conf
+ *     hba_places        where its lists of pg_hba rules are kept: "dcs", "environment" or a file
+ *     hba_written       whether Patroni writes pg_hba.conf in the member's present role
+ *     hba_by_role       what it writes there as the primary and as a standby; [] for nothing
  */
 #include "orchestrator/patroni/patroni.h"
 
@@ -110,18 +110,26 @@ static int64_t longest_failover_ms(const struct describing *describing)
     return node.max_ms > crash.max_ms ? node.max_ms : crash.max_ms;
 }
 
-static enum status locate_hba(const json_t *description, struct hba_source *ret_source,
-                              struct error *err)
+static enum status locate_hba(struct arena *arena, const json_t *description,
+                              struct hba_source *ret_source, struct error *err)
 {
-    const char *source = json_text(description, "hba_source", "file");
+    const json_t *lists = json_object_get(description, "hba_by_role");
 
-    ret_source->file = json_text(description, "hba_config_file", NULL);
-    ret_source->cycle_s = json_number(json_object_get(description, "config"), "loop_wait", 0);
-    if (strcmp(source, "environment") == 0)
-        return error_set(err, STATUS_UNSUPPORTED,
-                         "Patroni has its pg_hba rules from the variable PATRONI_CONFIGURATION");
-    if (strcmp(source, "file") != 0)
-        ret_source->place = strcmp(source, "dcs") == 0 ? HBA_IN_DCS : HBA_IN_MANAGER_FILE;
+    *ret_source = (struct hba_source){
+        .written = json_flag(description, "hba_written", false),
+        .by_role = json_equal(json_array_get(lists, 0), json_array_get(lists, 1)) ? NULL : lists,
+        .cycle_s = json_number(json_object_get(description, "config"), "loop_wait", 0)};
+    for (const char *const *place = json_argv(arena, json_object_get(description, "hba_places"));
+         *place != NULL; place++) {
+        if (strcmp(*place, "environment") == 0)
+            return error_set(
+                err, STATUS_UNSUPPORTED,
+                "Patroni has its pg_hba rules from the variable PATRONI_CONFIGURATION");
+        if (strcmp(*place, "dcs") == 0)
+            ret_source->in_dcs = true;
+        else
+            LIST_ADD(arena, ret_source->files, *place);
+    }
     return STATUS_OK;
 }
 

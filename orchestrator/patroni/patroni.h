@@ -9,8 +9,8 @@ extern const struct manager manager_patroni;
 
 struct found_manager *patroni_read_facts(struct arena *arena, const json_t *description);
 /*
- * Edits the list postgresql.pg_hba, which it never creates. Fails unless the result parses to the
- * same document with only that list changed.
+ * Edits the list postgresql.pg_hba and those of the roles, but creates none. Fails unless the
+ * result parses to the same document with only those lists changed.
  */
 enum status patroni_edit_hba(struct arena *arena, const char *text, const json_t *rules,
                              const char **ret_text, struct error *err);

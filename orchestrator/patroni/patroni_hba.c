@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* Ordeal's pg_hba rules in the text of patroni.yml. */
+#include <stdcountof.h>
 #include <string.h>
 #include <yaml.h>
 
@@ -13,7 +14,8 @@ enum { DEPTH_MAX = 64 };
 struct document {
     const char *text;
     yaml_document_t yaml;
-    yaml_node_t *list; /* postgresql.pg_hba, or NULL */
+    const char *key;   /* under postgresql */
+    yaml_node_t *list; /* of that key, or NULL */
     json_t *content;
 };
 
@@ -74,7 +76,7 @@ static json_t *content_of(yaml_document_t *yaml, const yaml_node_t *node, int de
 }
 
 /* NULL for a text that is not valid. */
-static struct document *parse(struct arena *arena, const char *text)
+static struct document *parse(struct arena *arena, const char *text, const char *key)
 {
     struct document *document = arena_alloc(arena, sizeof *document);
     yaml_document_t *yaml = &document->yaml;
@@ -89,8 +91,9 @@ static struct document *parse(struct arena *arena, const char *text)
         return NULL;
     arena_adopt(arena, yaml, release_yaml);
     yaml_node_t *root = yaml_document_get_root_node(yaml);
-    yaml_node_t *list = member(yaml, member(yaml, root, "postgresql"), "pg_hba");
+    yaml_node_t *list = member(yaml, member(yaml, root, "postgresql"), key);
     document->text = text;
+    document->key = key;
     document->list = list != NULL && list->type == YAML_SEQUENCE_NODE ? list : NULL;
     document->content = json_own(arena, content_of(yaml, root, 0));
     return document->content != NULL ? document : NULL;
@@ -154,9 +157,22 @@ static void append_items(struct buffer *result, const struct document *document,
     }
 }
 
-/* Also appends the items that stay to `expected`. */
-static const char *rewrite(struct arena *arena, struct document *document, const json_t *rules,
-                           json_t *expected)
+static bool is_marked(const yaml_node_t *node)
+{
+    return hba_is_marked(scalar(node), strlen(scalar(node)));
+}
+
+static void add_unmarked(struct document *document, json_t *items)
+{
+    for (size_t i = 0; i < item_count(document->list); i++) {
+        const yaml_node_t *node = item(&document->yaml, document->list, i);
+
+        if (!is_marked(node))
+            json_array_append_new(items, content_of(&document->yaml, node, 0));
+    }
+}
+
+static const char *rewrite(struct arena *arena, struct document *document, const json_t *rules)
 {
     OWNED_BUFFER struct buffer result = BUFFER(HBA_TEXT_MAX);
     const char *done = item_start(document, item(&document->yaml, document->list, 0));
@@ -165,9 +181,7 @@ static const char *rewrite(struct arena *arena, struct document *document, const
     append_items(&result, document, done, rules);
     for (size_t i = 0; i < item_count(document->list); i++) {
         const yaml_node_t *node = item(&document->yaml, document->list, i);
-        if (!hba_is_marked(scalar(node), strlen(scalar(node)))) {
-            json_array_append_new(expected, content_of(&document->yaml, node, 0));
-        } else if (item_start(document, node) >= done) {
+        if (is_marked(node) && item_start(document, node) >= done) {
             buffer_append(&result, done, (size_t) (item_start(document, node) - done));
             done = item_end(document, node);
         }
@@ -177,28 +191,42 @@ static const char *rewrite(struct arena *arena, struct document *document, const
 }
 
 /* A block without items is an empty value. */
-static bool has_list(struct document *before, const struct document *after, json_t *expected)
+static void expect_list(json_t *content, const struct document *document, json_t *items)
 {
-    json_t *value =
-        json_array_size(expected) > 0 || is_flow(before) ? json_incref(expected) : json_string("");
-
-    json_object_set_new(json_object_get(before->content, "postgresql"), "pg_hba", value);
-    return after != NULL && json_equal(before->content, after->content);
+    json_object_set_new(json_object_get(content, "postgresql"), document->key,
+                        json_array_size(items) > 0 || is_flow(document) ? json_incref(items)
+                                                                        : json_string(""));
 }
 
+/* The lists may be aliases of each other, so the document is compared after the last one. */
 enum status patroni_edit_hba(struct arena *arena, const char *text, const json_t *rules,
                              const char **ret_text, struct error *err)
 {
-    struct document *before = parse(arena, text);
-    json_t *expected = json_own(arena, json_deep_copy(rules));
+    static const char *const keys[] = {"pg_hba", "pg_hba_primary", "pg_hba_replica",
+                                       "pg_hba_standby_leader"};
+    const struct document *before = parse(arena, text, "");
+    const char *edited = text;
+    bool found = false;
 
     if (before == NULL)
         return error_set(err, STATUS_INVALID, "it is not valid YAML");
-    bool has_items = before->list != NULL && item_count(before->list) > 0;
-    if (!has_items && json_array_size(rules) > 0)
+    for (size_t i = 0; i < countof(keys); i++) {
+        struct document *original = parse(arena, text, keys[i]),
+                        *now = parse(arena, edited, keys[i]);
+        json_t *items = json_own(arena, json_deep_copy(rules));
+
+        if (now == NULL || original->list == NULL || item_count(original->list) == 0)
+            continue;
+        found = true;
+        add_unmarked(original, items);
+        expect_list(before->content, original, items);
+        if (now->list != NULL && item_count(now->list) > 0)
+            edited = rewrite(arena, now, rules);
+    }
+    if (!found && json_array_size(rules) > 0)
         return error_set(err, STATUS_UNSUPPORTED, "it has no list of its own in postgresql.pg_hba");
-    const char *edited = has_items ? rewrite(arena, before, rules, expected) : text;
-    if (has_items && !has_list(before, parse(arena, edited), expected))
+    const struct document *after = parse(arena, edited, "");
+    if (after == NULL || !json_equal(before->content, after->content))
         return error_set(err, STATUS_UNSUPPORTED,
                          "a change to postgresql.pg_hba would also change other keys, as through "
                          "a YAML alias");

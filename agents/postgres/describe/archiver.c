@@ -256,7 +256,8 @@ enum status describe_archiver(const struct describing *self, struct archive_comm
     OWNED_PG_RESULT PGresult *rows = NULL;
 
     TRY(pg_query(self->connection, command_query, self->deadline_ns, &rows, err));
-    const char *command = PQgetvalue(rows, 0, 1), *program = PQgetvalue(rows, 0, 2);
+    const char *command = roles_value(&self->roles, "archive_command", PQgetvalue(rows, 0, 1));
+    const char *program = roles_value(&self->roles, "archive_library", PQgetvalue(rows, 0, 2));
     if (strcmp(PQgetvalue(rows, 0, 0), "off") == 0) {
         program = "none (archive_mode is off)";
     } else if (program[0] != '\0') {

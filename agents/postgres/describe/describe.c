@@ -11,6 +11,7 @@
 #include "lib/base/redact.h"
 #include "lib/data/json.h"
 #include "lib/pg/setting_secrets.h"
+#include "lib/pg/setting_value.h"
 #include "lib/rpc/keyed_hash.h"
 
 enum { PG_15 = 150000, RULES_BYTES = 4 << 20, NAME_BYTES = 256 };
@@ -90,13 +91,19 @@ const char *describe_shown(const struct describing *self, const char *value)
 
 /* ---- settings and the rules for logins ---- */
 
-static const char *setting_value(const struct describing *self, const PGresult *rows, int row)
+static const char *shown_setting(const struct describing *self, const char *name, const char *value,
+                                 bool is_known, bool is_text)
 {
-    const char *name = PQgetvalue(rows, row, 1), *value = PQgetvalue(rows, row, 2);
-    bool secret = (PQgetvalue(rows, row, 3)[0] != 'f' || setting_is_custom(name)) &&
-                  setting_is_secret(name, !PQgetisnull(rows, row, 3), value);
+    bool secret = (!is_known || is_text || setting_is_custom(name)) &&
+                  setting_is_secret(name, is_known, value);
 
     return secret ? describe_hidden(self, value) : describe_shown(self, value);
+}
+
+static const char *setting_value(const struct describing *self, const PGresult *rows, int row)
+{
+    return shown_setting(self, PQgetvalue(rows, row, 1), PQgetvalue(rows, row, 2),
+                         !PQgetisnull(rows, row, 3), PQgetvalue(rows, row, 3)[0] == 't');
 }
 
 static enum status describe_settings(const struct describing *self, struct error *err)
@@ -138,6 +145,42 @@ static enum status describe_rules(const struct describing *self, const char *fil
     }
     describe_set(self, "logins", file, text.overflow ? NULL : buffer_text(&text));
     return STATUS_OK;
+}
+
+/* ---- what depends on the role, in place of what the server has now ---- */
+
+static void describe_role_rules(const struct describing *self, const char *name, struct values rows)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(RULES_BYTES);
+
+    for (size_t i = 0; i < values_count(rows); i++) {
+        const char *const *parts = json_argv(self->arena, values_at(rows, i).json);
+
+        buffer_printf(&text, "%s%s", i > 0 ? "\n" : "", parts[0]);
+        if (parts[1][0] != '\0')
+            buffer_printf(&text, " %s", describe_hidden(self, parts[1]));
+    }
+    describe_set(self, "logins", name, text.overflow ? NULL : buffer_text(&text));
+}
+
+static void describe_roles(const struct describing *self)
+{
+    EACH (setting, self->roles.settings)
+        if (setting->is_default)
+            json_object_del(self->facts, arena_printf(self->arena, "settings.%s", setting->name));
+        else
+            describe_set(self, "settings", setting->name,
+                         shown_setting(self, setting->name,
+                                       setting_as_shown(self->arena, setting->unit, setting->value),
+                                       setting->type[0] != '\0',
+                                       strcmp(setting->type, "string") == 0));
+    EACH_KEY (file, self->roles.files) {
+        const struct values lists = values_in(self->roles.files, file);
+
+        describe_role_rules(self, file, values_in(lists, "primary"));
+        describe_role_rules(self, arena_printf(self->arena, "%s" MEMBER_OF_STANDBY, file),
+                            values_in(lists, "standby"));
+    }
 }
 
 /* ---- TLS ---- */
@@ -189,11 +232,14 @@ enum status postgres_describe_member(const struct method_call *call, json_t **re
     OWNED_PG PGconn *connection = NULL;
     json_t *logins = json_own(arena, json_array());
     struct archive_command_trial trial = {0};
+    struct roles roles;
 
     TRY(postgres_connect(call->session, NULL, NULL, call->deadline_ns, &connection, err));
+    TRY(roles_read(arena, call->session, connection, call->deadline_ns, &roles, err));
     const struct describing self = {arena,         call->session,
                                     call->request, call->deadline_ns,
-                                    connection,    json_own(arena, json_object())};
+                                    connection,    json_own(arena, json_object()),
+                                    roles};
     TRY(describe_settings(&self, err));
     TRY(describe_overrides(&self, err));
     TRY(describe_rules(&self, "pg_hba.conf", hba_query, err));
@@ -201,6 +247,7 @@ enum status postgres_describe_member(const struct method_call *call, json_t **re
         TRY(describe_rules(&self, "pg_ident.conf", ident_query, err));
     describe_certificate(&self);
     TRY(describe_hosts(&self, err));
+    describe_roles(&self);
     TRY(describe_archiver(&self, &trial, err));
     describe_needs(&self);
     TRY(describe_replication(&self, logins, err));

@@ -6,7 +6,7 @@
 #ifndef ORDEAL_AGENTS_POSTGRES_DESCRIBE_H
 #define ORDEAL_AGENTS_POSTGRES_DESCRIBE_H
 
-#include "agents/postgres/postgres_local.h"
+#include "agents/postgres/describe/roles.h"
 #include "lib/protocol/protocol.h"
 
 struct describing {
@@ -16,6 +16,7 @@ struct describing {
     int64_t deadline_ns;
     PGconn *connection;
     json_t *facts;
+    struct roles roles;
 };
 
 /* Sets the fact "KIND.NAME". A NULL value says that it could not be read. */

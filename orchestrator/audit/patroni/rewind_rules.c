@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "lib/data/json.h"
-#include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/member.h"
 
 static const struct ha_rewind_logins_reply *reply_of(const struct audit *audit)
 {
@@ -57,11 +57,15 @@ static const char *password_fix(const struct audit *audit)
 
 static const char *hba_place(const struct audit *audit)
 {
-    if (reply_of(audit)->hba_source == REWIND_HBA_DCS)
-        return "postgresql.pg_hba with `patronictl edit-config`";
-    return reply_of(audit)->hba_source == REWIND_HBA_FILE
-               ? "each member's pg_hba.conf, and reload PostgreSQL"
-               : "postgresql.pg_hba in each member's Patroni configuration, and reload Patroni";
+    const struct ha_rewind_logins_reply *reply = reply_of(audit);
+
+    if (reply->hba_source == REWIND_HBA_FILE)
+        return "each member's pg_hba.conf, and reload PostgreSQL";
+    return arena_printf(audit->facts->arena, "postgresql.%s %s",
+                        reply->hba_key != NULL ? reply->hba_key : "pg_hba",
+                        reply->hba_source == REWIND_HBA_DCS
+                            ? "with `patronictl edit-config`"
+                            : "in each member's Patroni configuration, and reload Patroni");
 }
 
 /* The method md5 works however the password is stored: it uses SCRAM where it can. */
@@ -115,7 +119,8 @@ static json_t *members_by(const struct audit *audit, bool error)
         const char *text = login == NULL ? NULL : error ? login->error : login->denied;
         const char *name = member->node->name;
 
-        if (member->node == audit->node || member->never_promoted)
+        if (member->node == audit->node || member->never_promoted ||
+            !member_answers_as_primary(audit, member->node))
             continue;
         if (login == NULL || !member->running) {
             audit_unchecked(audit, "%s is not a running member", name);

@@ -56,7 +56,7 @@ enum status database_plan_deploy(struct site *site, const struct deploy_options 
     poolers_plan(plan);
     tls_rules_plan(plan);
     logins_plan(plan);
-    hba_locate(plan);
+    hba_check(plan);
     roles_describe(plan, text);
     passwords_describe(plan, text);
     standby_files_describe(plan, text);

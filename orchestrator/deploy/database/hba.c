@@ -26,9 +26,20 @@ static bool changes(const struct database_host *host)
     return site_host_ok(host->site) && host->hba.change;
 }
 
-static bool changes_in(const struct database_host *host, enum hba_place place)
+static bool changes_in_dcs(const struct database_host *host)
 {
-    return changes(host) && host->hba.source.place == place;
+    return changes(host) && host->hba.source.in_dcs;
+}
+
+/* The server's own pg_hba.conf, which no manager writes in its present role. */
+static bool changes_in_file(const struct database_host *host)
+{
+    return changes(host) && !host->hba.source.written;
+}
+
+static struct texts changed_manager_files(const struct database_host *host)
+{
+    return changes(host) ? host->hba.source.files : (struct texts){0};
 }
 
 /* ---- files ---- */
@@ -114,6 +125,60 @@ static void edit_file(const struct database_plan *plan, struct database_host *ho
         host_run(plan, host, &replace, arena_printf(plan->arena, "could not write %s", path));
 }
 
+/* ---- where the rules are kept ---- */
+
+/* A failure counts only for a host whose rules are to change, which is not known yet. */
+static void locate(const struct database_plan *plan, struct database_host *host,
+                   const struct manager *manager, const struct remote_command *command)
+{
+    struct error error = {0};
+    json_t *description = NULL;
+    enum status status = node_json(plan->arena, command, &description, &error);
+
+    if (status == STATUS_OK) {
+        host->hba.manager = manager;
+        status = manager->locate_hba(plan->arena, description, &host->hba.source, &error);
+    } else if (status == STATUS_NOT_FOUND) {
+        if (manager != manager_find(plan->topology->ha.manager))
+            return;
+        /* Its process may be gone while its server runs on; it would undo a change to the file. */
+        error_hint(&error, "Start %s, and run deploy again.", manager->title);
+    }
+    if (status != STATUS_OK)
+        host->hba.error = error;
+}
+
+/* Looks for each manager, because a topology may only observe the one that runs. */
+static void locate_all(struct database_plan *plan,
+                       bool (*is_concerned)(const struct database_host *))
+{
+    FOR_EACH_MANAGER (manager) {
+        struct remote_command *commands = hosts_commands(plan);
+
+        if (manager->locate_hba == NULL)
+            continue;
+        for (size_t i = 0; i < plan->count; i++)
+            if (is_concerned(&plan->hosts[i]) && plan->hosts[i].hba.manager == NULL)
+                commands[i] = host_action(plan, manager, "describe", NULL);
+        hosts_run(plan, commands, NULL);
+        for (size_t i = 0; i < plan->count; i++)
+            if (commands[i].script != NULL && is_concerned(&plan->hosts[i]))
+                locate(plan, &plan->hosts[i], manager, &commands[i]);
+    }
+}
+
+static void check_located(const struct database_plan *plan, struct database_host *host)
+{
+    struct error *error = &host->hba.error;
+
+    if (!changes(host) || error->code == STATUS_OK ||
+        (error->code == STATUS_NOT_FOUND && json_array_size(plan->rules) == 0))
+        return;
+    if (error->hint[0] == '\0')
+        suggest_rules(plan, error);
+    host_fail(host, error, "cannot change the pg_hba rules");
+}
+
 void hba_read(struct database_plan *plan)
 {
     struct remote_command *commands = hosts_commands(plan);
@@ -128,52 +193,18 @@ void hba_read(struct database_plan *plan)
         FOR_EACH_TEXT (host->hba.rules, rule)
             list_add(plan->rules, rule);
     }
+    locate_all(plan, host_serves);
 }
 
-/* ---- where the rules are kept ---- */
-
-static void locate(const struct database_plan *plan, struct database_host *host,
-                   const struct manager *manager, const struct remote_command *command)
+bool hba_has_in_all_roles(const struct database_host *host, const char *rule)
 {
-    struct error error = {0};
-    json_t *description = NULL;
-    enum status status = node_json(plan->arena, command, &description, &error);
+    const json_t *lists = host->hba.source.by_role;
 
-    if (status == STATUS_OK) {
-        host->hba.manager = manager;
-        status = manager->locate_hba(description, &host->hba.source, &error);
-    } else if (status == STATUS_NOT_FOUND) {
-        if (manager != manager_find(plan->topology->ha.manager) ||
-            json_array_size(plan->rules) == 0)
-            return;
-        /* Its process may be gone while its server runs on; it would undo a change to the file. */
-        error_hint(&error, "Start %s, and run deploy again.", manager->title);
-    }
-    if (status != STATUS_OK && error.hint[0] == '\0')
-        suggest_rules(plan, &error);
-    if (status != STATUS_OK)
-        host_fail(host, &error, "cannot change the pg_hba rules");
-}
-
-/* Looks for each manager, because a topology may only observe the one that runs. */
-static void locate_all(struct database_plan *plan)
-{
-    FOR_EACH_MANAGER (manager) {
-        struct remote_command *commands = hosts_commands(plan);
-
-        if (manager->locate_hba == NULL)
-            continue;
-        for (size_t i = 0; i < plan->count; i++)
-            if (changes(&plan->hosts[i]) && !plan->hosts[i].hba.located &&
-                plan->hosts[i].hba.manager == NULL)
-                commands[i] = host_action(plan, manager, "describe", NULL);
-        hosts_run(plan, commands, NULL);
-        for (size_t i = 0; i < plan->count; i++)
-            if (commands[i].script != NULL && changes(&plan->hosts[i]))
-                locate(plan, &plan->hosts[i], manager, &commands[i]);
-    }
-    FOR_EACH_HOST (plan, host)
-        host->hba.located |= changes(host);
+    for (size_t i = 0; i < json_array_size(lists); i++)
+        if (json_array_size(json_array_get(lists, i)) > 0 &&
+            !json_lists(json_array_get(lists, i), rule))
+            return false;
+    return json_lists(host->hba.rules, rule);
 }
 
 /* A server ignores the whole file if one line is wrong. */
@@ -190,13 +221,10 @@ static void check_valid(struct database_host *host, long long line)
 }
 
 /* Only the data directory is certain to outlive its container. */
-static void warn_of_loss(struct database_plan *plan, const struct database_host *host)
+static void warn_of_loss(struct database_plan *plan, const char *path)
 {
-    if (!in_containers(plan) || plan->warned_of_restart || !changes(host) ||
-        changes_in(host, HBA_IN_DCS))
-        return;
-    const char *path = changes_in(host, HBA_IN_FILE) ? hba_file(host) : host->hba.source.file;
-    if (path_is_within(path, plan->topology->database.container_data))
+    if (!in_containers(plan) || plan->warned_of_restart ||
+        path_is_within(path, plan->topology->database.container_data))
         return;
     plan->warned_of_restart = true;
     fprintf(stderr,
@@ -205,15 +233,19 @@ static void warn_of_loss(struct database_plan *plan, const struct database_host 
             path);
 }
 
-void hba_locate(struct database_plan *plan)
+void hba_check(struct database_plan *plan)
 {
-    locate_all(plan);
     FOR_EACH_HOST (plan, host) {
+        check_located(plan, host);
         if (changes(host))
             check_valid(host, json_number(host->server, "hba_error", 0));
-        if (changes_in(host, HBA_IN_MANAGER_FILE))
-            prepare_edit(plan, host, host->hba.manager->name, host->hba.source.file);
-        warn_of_loss(plan, host);
+        const struct texts files = changed_manager_files(host);
+        EACH (file, files)
+            prepare_edit(plan, host, host->hba.manager->name, *file);
+        if (changes_in_file(host))
+            warn_of_loss(plan, hba_file(host));
+        for (size_t i = 0; changes(host) && i < files.count; i++)
+            warn_of_loss(plan, files.items[i]);
     }
 }
 
@@ -241,12 +273,14 @@ void hba_describe(const struct database_plan *plan, struct buffer *text)
     const struct manager *in_dcs = NULL;
 
     FOR_EACH_HOST (plan, host) {
-        if (changes_in(host, HBA_IN_DCS))
+        const struct texts files = changed_manager_files(host);
+
+        if (changes_in_dcs(host))
             in_dcs = host->hba.manager;
-        if (changes_in(host, HBA_IN_FILE))
+        if (changes_in_file(host))
             group_host(places, hba_file(host), host);
-        if (changes_in(host, HBA_IN_MANAGER_FILE))
-            group_host(places, host->hba.source.file, host);
+        EACH (file, files)
+            group_host(places, *file, host);
     }
     describe_places(plan,
                     arena_printf(plan->arena, "put %zu pg_hba rule%s for Ordeal's roles first in",
@@ -261,7 +295,7 @@ void hba_describe(const struct database_plan *plan, struct buffer *text)
 
 static bool is_recorded_in_dcs(const struct database_host *host)
 {
-    return changes_in(host, HBA_IN_DCS) ||
+    return changes_in_dcs(host) ||
            (changes(host) && host->hba.manager != NULL && json_lists(host->records, "dcs -"));
 }
 
@@ -289,7 +323,7 @@ static void edit_dcs(struct database_plan *plan, bool (*is_concerned)(const stru
 
 static bool is_managed(const struct database_host *host)
 {
-    return changes(host) && host->hba.source.place != HBA_IN_FILE;
+    return changes(host) && host->hba.source.written;
 }
 
 static void wake_managers(struct database_plan *plan)
@@ -298,9 +332,10 @@ static void wake_managers(struct database_plan *plan)
     const char *doing = NULL;
 
     FOR_EACH_HOST (plan, host)
-        if (is_managed(host)) {
-            commands[host - plan->hosts] = host_action(
-                plan, host->hba.manager, changes_in(host, HBA_IN_DCS) ? "wake" : "reload", NULL);
+        if (changes_in_dcs(host) || changed_manager_files(host).count > 0) {
+            commands[host - plan->hosts] =
+                host_action(plan, host->hba.manager,
+                            host->hba.source.files.count > 0 ? "reload" : "wake", NULL);
             doing = arena_printf(plan->arena, "could not reload %s", host->hba.manager->title);
         }
     hosts_run(plan, commands, doing);
@@ -375,19 +410,16 @@ static void reload_servers(struct database_plan *plan)
     }
 }
 
-static bool changes_in_dcs(const struct database_host *host)
-{
-    return changes_in(host, HBA_IN_DCS);
-}
-
 void hba_apply(struct database_plan *plan)
 {
     FOR_EACH_HOST (plan, host) {
-        if (changes_in(host, HBA_IN_FILE))
+        const struct texts files = changed_manager_files(host);
+
+        if (changes_in_file(host))
             edit_file(plan, host, "hba", hba_file(host));
-        if (changes_in(host, HBA_IN_MANAGER_FILE))
-            edit_file(plan, host, host->hba.manager->name, host->hba.source.file);
-        if (changes_in(host, HBA_IN_DCS))
+        EACH (file, files)
+            edit_file(plan, host, host->hba.manager->name, *file);
+        if (changes_in_dcs(host))
             host_record(plan, host, "dcs", "-");
     }
     edit_dcs(plan, changes_in_dcs);
@@ -421,9 +453,8 @@ static const char *candidate_files(const struct database_plan *plan,
         list_add(lines, arena_printf(plan->arena, "hba %s", hba_file(host)));
         list_add(lines, arena_printf(plan->arena, "hba %s.backup", hba_file(host)));
     }
-    if (host->hba.source.file != NULL)
-        list_add(lines, arena_printf(plan->arena, "%s %s", host->hba.manager->name,
-                                     host->hba.source.file));
+    EACH (file, host->hba.source.files)
+        list_add(lines, arena_printf(plan->arena, "%s %s", host->hba.manager->name, *file));
     list_add(lines, arena_printf(plan->arena, "hba %s/pg_hba.conf", data));
     list_add(lines, arena_printf(plan->arena, "hba %s/pg_hba.conf.backup", data));
     return arena_printf(plan->arena, "%s\n", list_text(plan->arena, lines, "\n"));
@@ -485,7 +516,9 @@ void hba_plan_removal(struct database_plan *plan, struct buffer *text)
     find_marked_files(plan);
     FOR_EACH_HOST (plan, host)
         host->hba.change = json_array_size(host->hba.marked) > 0 || has_hba_records(host);
-    locate_all(plan);
+    locate_all(plan, changes);
+    FOR_EACH_HOST (plan, host)
+        check_located(plan, host);
     find_marked_files(plan);
     check_dcs_reachable(plan);
     FOR_EACH_HOST (plan, host) {

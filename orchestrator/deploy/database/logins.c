@@ -115,15 +115,25 @@ static bool is_admitted(const struct database_plan *plan, const json_t *server,
     return plan->topology->database.ssl_root == NULL && hba_admits(rules, &login);
 }
 
+/* The server shows only the rules of its present role. If it has others, Ordeal's own must admit.
+ */
+static void require(struct database_plan *plan, struct database_host *host,
+                    const struct hba_login *seen, bool admitted)
+{
+    const char *rule = hba_rule(plan->arena, seen);
+
+    if (host->hba.source.by_role != NULL ? hba_has_in_all_roles(host, rule) : admitted)
+        return;
+    list_add(plan->rules, rule);
+    host->hba.change = true;
+}
+
 static void predict(struct database_plan *plan, const struct login *login, const char *address)
 {
     struct hba_login seen = seen_by_server(plan, login, address);
 
-    if (address == NULL || !may_add_rule(plan, login) ||
-        is_admitted(plan, login->server->server, seen))
-        return;
-    list_add(plan->rules, hba_rule(plan->arena, &seen));
-    login->server->hba.change = true;
+    if (address != NULL && may_add_rule(plan, login))
+        require(plan, login->server, &seen, is_admitted(plan, login->server->server, seen));
 }
 
 /* PgBouncer makes one attempt, and whether that uses TLS by default depends on its version. */
@@ -148,11 +158,8 @@ static void predict_pooler(struct database_plan *plan, const struct pooler *pool
 
         seen.tls = pooler_requires_tls(pooler, "server_tls_sslmode") ||
                    (prefers_tls && json_flag(to->server, "tls", false));
-        if (!host_serves(to) || !may_add_rule(plan, &login) ||
-            admits_pooler(to->server, pooler, seen))
-            continue;
-        list_add(plan->rules, hba_rule(plan->arena, &seen));
-        to->hba.change = true;
+        if (host_serves(to) && may_add_rule(plan, &login))
+            require(plan, to, &seen, admits_pooler(to->server, pooler, seen));
     }
 }
 
@@ -426,7 +433,7 @@ enum status logins_confirm(struct database_plan *plan, bool agreed, struct error
         TRY(consent_ask(json_equal(plan->rules, plan->earlier_rules) ? "Make these changes?"
                                                                      : "Change the pg_hba rules?",
                         agreed || round > 0, err));
-        hba_locate(plan);
+        hba_check(plan);
         hba_apply(plan);
         poolers_apply(plan);
     }

@@ -52,7 +52,7 @@ struct database_host {
         bool change;
         const json_t *rules; /* deploy: the marked ones that its server has */
         json_t *marked;      /* undeploy: lines "KIND PATH" of the files that have Ordeal's rules */
-        bool located;        /* the rest is known */
+        struct error error;  /* why the rest is not known */
         const struct manager *manager; /* that runs there and may write the rules, or NULL */
         struct hba_source source;
     } hba;
@@ -184,8 +184,10 @@ void passwords_describe_removal(const struct database_plan *plan, struct buffer 
 
 /* Reads the marked rules that the servers have into plan->rules. */
 void hba_read(struct database_plan *plan);
-/* Finds where the hosts with hba.change keep their rules. */
-void hba_locate(struct database_plan *plan);
+/* Of a host whose rules depend on its role: whether it has this marked one in each of them. */
+bool hba_has_in_all_roles(const struct database_host *host, const char *rule);
+/* Fails the hosts with hba.change whose rules cannot be changed. */
+void hba_check(struct database_plan *plan);
 void hba_describe(const struct database_plan *plan, struct buffer *text);
 /* Gives those hosts plan->rules, and returns when their servers use them. */
 void hba_apply(struct database_plan *plan);

@@ -2,6 +2,7 @@
 /* tier: unit */
 #include <stdcountof.h>
 
+#include "lib/base/owned.h"
 #include "lib/pg/setting_value.h"
 #include "tests/support/suite.h"
 
@@ -33,4 +34,18 @@ START_TEST(spellings_of_one_value_are_equal)
 }
 END_TEST
 
-TEST_MAIN("setting value", 10, NULL, NULL, spellings_of_one_value_are_equal)
+START_TEST(a_value_is_shown_in_its_largest_whole_unit)
+{
+    static const char *const cases[][3] = {
+        {"kB", "8192", "8MB"}, {"8kB", "129", "1032kB"}, {"8kB", "131072", "1GB"},
+        {"s", "90", "90s"},    {"ms", "60000", "1min"},  {"ms", "0.5", "500us"},
+        {"s", "0", "0"},       {"MB", "-1", "-1"},       {"", "1024", "1024"}};
+    OWNED_ARENA struct arena *arena = arena_new();
+
+    for (size_t i = 0; i < countof(cases); i++)
+        ck_assert_str_eq(setting_as_shown(arena, cases[i][0], cases[i][1]), cases[i][2]);
+}
+END_TEST
+
+TEST_MAIN("setting value", 10, NULL, NULL, spellings_of_one_value_are_equal,
+          a_value_is_shown_in_its_largest_whole_unit)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /* What `doctor` and `verify` make of the members' descriptions. */
+#include "lib/base/owned.h"
 #include "orchestrator/audit/description.h"
 #include "orchestrator/audit/member.h"
 #include "tests/unit/orchestrator/audit/healthy_cluster.h"
@@ -322,6 +323,93 @@ START_TEST(another_cluster_is_compared_by_role)
 }
 END_TEST
 
+START_TEST(a_standby_with_rules_of_its_own_does_not_answer_for_the_primary)
+{
+    all_have("logins.pg_hba.conf", "host app");
+    application(ACCEPTED, REFUSED);
+    ck_assert_ptr_nonnull(strstr(found(), "application-login n2"));
+    has(STANDBY, "logins.pg_hba.conf" MEMBER_OF_STANDBY, "local all");
+    ck_assert_str_eq(found(), "none");
+}
+END_TEST
+
+START_TEST(only_the_primary_lists_the_slots_that_patroni_manages)
+{
+    topology.consumers.slots = "native";
+    for (size_t i = 0; i < CLIENT; i++)
+        set(i, "synchronized_standby_slots", i == PRIMARY ? "n2, n3" : "");
+    answer(STANDBY, FACT_SERVER, "{'in_recovery': true}");
+    answer(OTHER_STANDBY, FACT_SERVER, "{'in_recovery': true}");
+    ck_assert_ptr_nonnull(strstr(found(), "slot-phantoms n2"));
+    patroni_read_options(parse("{'manage_synchronized_standby_slots': true}"), &ha.settings);
+    ck_assert_ptr_null(strstr(found(), "slot-phantoms"));
+    set(PRIMARY, "synchronized_standby_slots", "");
+    ck_assert_ptr_nonnull(strstr(found(), "slot-phantoms n1"));
+}
+END_TEST
+
+static void dynamic(const char *config)
+{
+    ha.settings.others = patroni_other_settings(arena, parse(config));
+}
+
+START_TEST(every_dynamic_setting_is_compared)
+{
+    const json_t *earlier_release = described();
+
+    dynamic("{'ttl': 20, 'check_timeline': true, 'slots': {'a': {}}, 'postgresql': {"
+            "'pg_hba': ['a'], 'recovery_conf': {'restore_command': 'fetch --key hunter2'}}}");
+    const json_t *before = described();
+    OWNED_MEMORY char *text = json_dumps(before, 0);
+    ck_assert_ptr_null(strstr(text, "hunter2"));
+    expect_changes(since(earlier_release), "none", "none");
+    dynamic("{'unheard_of': 7, 'postgresql': {'recovery_conf': {'restore_command': 'other'}}}");
+    const struct values now = {described()};
+    static const char changed[] = "ha.other_settings.check_timeline: true -> not set; "
+                                  "ha.other_settings.unheard_of: not set -> 7";
+    ck_assert_str_eq(description_list(arena, since(before).changed), changed);
+    ck_assert_str_eq(
+        description_list(arena,
+                         description_compare_by_role(arena, (struct values){before}, now).changed),
+        changed);
+}
+END_TEST
+
+/* n1 is the primary. Each member is a zone, and a site is given for each. */
+static const char *zone_losses(const char *mode, const char *sites, const char *synchronous)
+{
+    patroni_read_options(parse(arena_printf(arena, "{'synchronous_cross_site': '%s'}", mode)),
+                         &ha.settings);
+    for (size_t i = 0; i < CLIENT; i++) {
+        facts->state.members[i].site = arena_strndup(arena, sites + i, 1);
+        facts->state.members[i].sync = synchronous[i] == 's';
+    }
+    return found();
+}
+
+#define NO_SITE                                                                                    \
+    " would leave no standby in a site that synchronous_cross_site allows to confirm commits"
+
+START_TEST(the_loss_of_a_zone_depends_on_the_sites_that_may_confirm)
+{
+    ck_assert_str_eq(zone_losses("prefer_remote", "aab", "--s"), "none");
+    ck_assert_str_eq(zone_losses("prefer_local", "aab", "-s-"), "none");
+    ck_assert_str_eq(zone_losses("remote_only", "abc", "-ss"), "none");
+    ck_assert_str_eq(zone_losses("local_only", "aaa", "-ss"), "none");
+    ck_assert_str_eq(zone_losses("remote_only", "aab", "--s"),
+                     "zone-loss -: the loss of zone n3" NO_SITE);
+    ck_assert_str_eq(zone_losses("remote_only", "abb", "-ss"),
+                     "zone-loss -: the loss of zone n1" NO_SITE);
+    ck_assert_str_eq(zone_losses("local_only", "aab", "-s-"),
+                     "zone-loss -: the loss of zone n1" NO_SITE
+                     "; zone-loss -: the loss of zone n2" NO_SITE);
+    topology.promise.durability = "no-loss";
+    ck_assert_str_eq(zone_losses("local_only", "aab", "-s-"), "none");
+    nodes[STANDBY].zone = "n1";
+    ck_assert_ptr_nonnull(strstr(found(), "so that none is promoted"));
+}
+END_TEST
+
 TEST_MAIN("member rules", 20, setup, teardown, the_member_that_differs_from_most_is_named,
           what_must_differ_is_no_finding, a_member_that_is_never_promoted_may_differ,
           a_wrong_value_is_blamed_even_if_most_have_it,
@@ -332,4 +420,7 @@ TEST_MAIN("member rules", 20, setup, teardown, the_member_that_differs_from_most
           every_change_is_listed_and_only_some_count, hashes_of_another_key_are_no_change,
           an_earlier_certificate_shows_no_change, another_cluster_is_compared_by_role,
           a_fact_that_cannot_be_read_is_not_unchanged, a_restart_by_the_tests_stops_no_resume,
-          a_custom_setting_that_is_hidden_now_is_still_compared)
+          a_custom_setting_that_is_hidden_now_is_still_compared,
+          a_standby_with_rules_of_its_own_does_not_answer_for_the_primary,
+          only_the_primary_lists_the_slots_that_patroni_manages, every_dynamic_setting_is_compared,
+          the_loss_of_a_zone_depends_on_the_sites_that_may_confirm)

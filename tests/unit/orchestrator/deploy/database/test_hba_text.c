@@ -137,7 +137,19 @@ START_TEST(yaml_is_refused_without_a_list_of_its_own)
 }
 END_TEST
 
+START_TEST(yaml_gets_the_rules_in_the_list_of_each_role)
+{
+    static const char text[] = "postgresql:\n  pg_hba_replica: [b]\n  pg_hba: &base [a]\n"
+                               "  pg_hba_primary: *base\n  pg_hba_standby_leader: []\n";
+    const char *edited = yaml(text, one);
+
+    ck_assert_str_eq(edited, "postgresql:\n  pg_hba_replica: ['" ONE "', b]\n  pg_hba: &base ['" ONE
+                             "', a]\n  pg_hba_primary: *base\n  pg_hba_standby_leader: []\n");
+    ck_assert_str_eq(yaml(edited, none), text);
+}
+END_TEST
+
 TEST_MAIN("hba_text", 10, setup, teardown, conf_gets_its_rules_first_and_is_restored,
           conf_keeps_what_others_added, yaml_keeps_its_layout_and_is_restored,
           yaml_that_was_rewritten_loses_only_the_marked_rules,
-          yaml_is_refused_without_a_list_of_its_own)
+          yaml_is_refused_without_a_list_of_its_own, yaml_gets_the_rules_in_the_list_of_each_role)
