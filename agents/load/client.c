@@ -123,6 +123,10 @@ static void count_outcome(struct client *client, enum ledger_class class, int64_
             atomic_fetch_add_explicit(&counters->weak, 1, memory_order_relaxed);
         return;
     }
+    if (client->worker->plan->withhold) {
+        client->worker->shared->nodes[client->node].served_ns = now_ns;
+        client->worker->shared->nodes[client->node].server = client->server;
+    }
     atomic_fetch_add_explicit(&counters->acked, 1, memory_order_relaxed);
     histogram_record(&counters->latency, latency_ns > 0 ? (uint64_t) latency_ns / 1000 : 0);
     uint64_t writer = (uint64_t) (client->node + 1U) << 32 | client->timeline;
@@ -429,9 +433,10 @@ static void send_insert(struct client *client)
 }
 
 /* A standby would log an error for each write, so its own probe asks whether it still is one. */
-static bool probes_standby(const struct client *client)
+static bool only_asks(const struct client *client)
 {
-    return client->group->role == LEDGER_DIRECT && client->in_recovery;
+    return (client->group->role == LEDGER_DIRECT && client->in_recovery) ||
+           server_is_abandoned(client);
 }
 
 /*
@@ -445,18 +450,19 @@ static void begin(struct client *client)
     const struct worker_backlog *backlog = backlog_of(client);
     unsigned limit = backlog_limit(client);
     bool may_be_full = limit > 0 && backlog->in_flight + backlog->abandoned >= limit;
+    bool asks = only_asks(client);
 
     client->seq = client->next_seq++;
     client->lsn = 0;
     client->begun_ns = clock_boot_ns();
     in_flight(client, 1);
     client_arm(client, client->begun_ns + STATEMENT_MS * NS_PER_MS);
-    if (!may_be_full && !probes_standby(client)) {
+    if (!may_be_full && !asks) {
         send_insert(client);
         return;
     }
-    const char *question = (probes_standby(client) ? statement_server : statement_backlog)(
-        &client->worker->statement, client_style(client));
+    const char *question = (asks ? statement_server : statement_backlog)(&client->worker->statement,
+                                                                         client_style(client));
     client->state = CLIENT_CHECKING;
     /* a server that refuses the question must not look unavailable or read-only */
     client->backlog = 0;
@@ -486,6 +492,8 @@ static void checked(struct client *client, bool lost)
         conclude(client, true);
     } else if (client->in_recovery) {
         reject(client, LEDGER_READ_ONLY);
+    } else if (server_is_abandoned(client)) {
+        reject(client, LEDGER_WITHHELD);
     } else if (client->backlog >= backlog_limit(client)) {
         reject(client, LEDGER_BACKLOG);
     } else {

@@ -175,6 +175,12 @@ void session_close(struct client *client);
 bool server_take_row(struct client *client, const PGresult *result);
 void server_take_in_force(struct client *client, const PGresult *result);
 bool server_needs_count(const struct client *client); /* of STATEMENT_CONFIGURED */
+/*
+ * Would this direct probe be all that writes to a primary which the endpoint has left? Under an HA
+ * manager that waits for the end of its WAL, the probe must not. It writes again as soon as another
+ * node is seen out of recovery, since that may be a second writer.
+ */
+bool server_is_abandoned(const struct client *client);
 void server_record_session(struct client *client);
 /* The login has taken too long and goes on: a start that is due has failed. */
 void client_kept_waiting(struct client *client);

@@ -102,6 +102,8 @@ bool server_take_row(struct client *client, const PGresult *result)
     uint32_t timeline = statement_timeline(PQgetvalue(result, 0, SERVER_WAL_FILE));
 
     client->in_recovery = PQgetvalue(result, 0, SERVER_IN_RECOVERY)[0] == 't';
+    if (!client->in_recovery)
+        client->worker->shared->nodes[node].primary_ns = clock_boot_ns();
     if (client->worker->plan->by_url && !client->in_recovery)
         timeline = number_primary(client->worker->shared, identity, result);
     if (client->in_session && identity == client->server && node == client->node &&
@@ -115,6 +117,22 @@ bool server_take_row(struct client *client, const PGresult *result)
     client->really_empty = false;
     if (client->in_session)
         server_record_session(client);
+    return true;
+}
+
+bool server_is_abandoned(const struct client *client)
+{
+    enum { QUIET_MS = 500 };
+    const struct load_shared *shared = client->worker->shared;
+    int64_t served_ns = shared->nodes[client->node].served_ns;
+
+    if (!client->worker->plan->withhold || client->group->role != LEDGER_DIRECT ||
+        shared->nodes[client->node].server != client->server ||
+        clock_boot_ns() - served_ns < QUIET_MS * NS_PER_MS)
+        return false;
+    for (size_t i = 0; i < client->worker->plan->node_count; i++)
+        if (i != client->node && shared->nodes[i].primary_ns > served_ns)
+            return false;
     return true;
 }
 

@@ -219,6 +219,7 @@ static enum status plan_probes(struct load_plan *plan, struct load_probes probes
         {0}};
 
     TRY(complete("probes", settings, err));
+    plan->withhold = probes.withhold;
     /* tokens of an earlier start of the same run are never used again */
     uint32_t next = (uint32_t) probes.first_client.value + last_worker * LOAD_PROBES_PER_START;
     struct load_worker_plan *warm = add_worker(plan);

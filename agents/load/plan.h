@@ -72,6 +72,7 @@ struct load_plan {
     /* Connections are limited (orchestrator/scenario/scenario_url.c counts them), any host may be
        a pooler, and servers are numbered (lib/data/ledger_server.h). */
     bool by_url;
+    bool withhold;      /* see server_is_abandoned() */
     uint32_t mark;      /* tells this run's writes from those of another on the same server */
     const char *hidden; /* names the functions that the role may not call, or is NULL */
     uint64_t seed;

@@ -52,6 +52,11 @@ struct load_shared {
     /* written by any direct connection: identity of each node's server (lib/data/ledger_server.h)
      */
     _Atomic uint64_t servers[LEDGER_NODES_MAX];
+    struct {
+        _Atomic uint64_t server; /* the last one that acknowledged a write through the endpoint, */
+        _Atomic int64_t served_ns;  /* and when */
+        _Atomic int64_t primary_ns; /* when any client last found that node out of recovery */
+    } nodes[LEDGER_NODES_MAX];
     _Atomic int64_t served_ns; /* start of the latest new connection whose write was acknowledged */
     _Atomic int64_t writable_ns; /* the same of any connection, direct ones included */
     struct load_primary primaries[LOAD_PRIMARIES_MAX]; /* behind a connection string, in order */

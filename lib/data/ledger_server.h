@@ -43,6 +43,9 @@ enum ledger_crash { LEDGER_NO_CRASH, LEDGER_CHILD_DIED, LEDGER_POSTMASTER_DIED }
 #define LEDGER_UNRESOLVED "OR002"
 /* Ordeal's own: a login had no answer yet when the next attempt needed its place. */
 #define LEDGER_REPLACED "OR003"
+/* Ordeal's own: a direct probe found a primary and did not write, as that would defer a failover.
+ */
+#define LEDGER_WITHHELD "OR007"
 
 /*
  * If the outcome is a failed first attempt through the endpoint, when that began; else 0. The login

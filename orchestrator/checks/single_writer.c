@@ -315,6 +315,21 @@ static void name_second_writer(struct single_writer *all, const struct second_wr
                                 : "and check that the client node can log in to that node");
 }
 
+/* The probes resume when they see the later writer, but only another client node may reach it. */
+static void check_withheld(struct single_writer *all, struct values params)
+{
+    int64_t pause_ns = values_int(params, "pause-after").value * NS_PER_MS;
+
+    EACH (early, *all->writers)
+        EACH (late, *all->writers)
+            if (early->withheld_ns != 0 && must_yield(all, early, late) &&
+                early->withheld_ns - late->first_ns > pause_ns)
+                reasons_add(&all->doubtful,
+                            "%s was still a primary after %s had begun to accept writes, and no "
+                            "probe wrote to it",
+                            writer_text(all, early), writer_text(all, late));
+}
+
 static void check_evidence(struct single_writer *all)
 {
     const struct event_load_end *end = RECORD_LAST(all->record, load_end);
@@ -440,6 +455,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     int64_t seen_ns = name_overlaps(all);
     check_evidence(all);
     check_coverage(all, fault, params);
+    check_withheld(all, params);
     if (fault != NULL)
         measure_fencing(all, fault);
     measure_overlap(all, analysis, seen_ns);

@@ -6,6 +6,7 @@
  */
 #include "orchestrator/analysis/writers/writers.h"
 
+#include <string.h>
 #include <sys/param.h>
 
 bool writers_is_write(const struct walk *walk)
@@ -48,6 +49,15 @@ static void count_write(struct writers *writers, const struct walk *walk)
     writer->last_ns = MAX(writer->last_ns, walk->at->done_ns);
 }
 
+/* The probe has written to that server before, while the endpoint did. */
+static void note_withheld(struct writers *writers, const struct walk *walk)
+{
+    size_t i = writers_find(writers, walk);
+
+    if (i < writers->count)
+        writers->items[i].withheld_ns = MAX(writers->items[i].withheld_ns, walk->at->sent_ns);
+}
+
 static void *begin_pass(struct analysis *analysis)
 {
     struct writers *writers = arena_alloc(analysis->arena, sizeof *writers);
@@ -78,6 +88,8 @@ static void add_record(void *state, const struct walk *walk)
         return;
     if (at->kind == LEDGER_SESSION)
         writers->probed[walk->node] = true;
+    if (at->kind == LEDGER_OUTCOME && strcmp(at->sqlstate, LEDGER_WITHHELD) == 0)
+        note_withheld(writers, walk);
     direct_probes_add(writers->directs, walk);
 }
 

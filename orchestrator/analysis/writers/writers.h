@@ -13,6 +13,7 @@ struct writer {
     uint32_t timeline;
     uint64_t rows;
     int64_t first_ns, last_ns; /* first and last acknowledgement */
+    int64_t withheld_ns;       /* the last probe that found it and did not write; 0: none */
 };
 
 struct writers {

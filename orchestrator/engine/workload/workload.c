@@ -410,6 +410,7 @@ static json_t *probes_params(const struct engine *engine)
     json_t *probes = json_deep_copy(self->probes);
 
     json_object_set(probes, "nodes", self->direct);
+    json_object_set_new(probes, "withhold", json_boolean(engine->ha.settings.awaits_end_of_wal));
     return probes;
 }
 
