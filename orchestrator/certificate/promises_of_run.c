@@ -175,6 +175,9 @@ void promises_take(struct arena *arena, struct entry *entry, const struct result
     figures[PROMISED_RECOVERY] = of_recovery(result, (double) promise->recovery_ms.value);
     figures[PROMISED_STALENESS] =
         of_check(&result_check(result, "reads")->result, (double) promise->staleness_ms.value);
+    if (result->lockout != NULL)
+        figures[PROMISED_FAILOVER] = figures[PROMISED_SERVICE] = figures[PROMISED_RECOVERY] =
+            (struct promise_figure){0};
     for (unsigned kind = 0; kind < PROMISE_KINDS; kind++)
         if (figures[kind].outcome == OUTCOME_KEPT && (untried & 1U << kind) != 0)
             figures[kind].outcome = OUTCOME_NONE;

@@ -139,7 +139,8 @@ static void journal_timeout(struct engine *engine, const struct ha_state *state,
         const char *problem = ha_member_problem(arena, member, ha_primary(state));
 
         if (problem != NULL)
-            LIST_ADD(arena, event.missing, .node = member->node->name, .text = problem);
+            LIST_ADD(arena, event.missing, .node = member->node->name, .text = problem,
+                     .locked_out = ha_locks_out(member));
     }
     if (event.missing.count == 0)
         LIST_ADD(arena, event.missing, .node = "cluster", .text = why->message);

@@ -316,7 +316,9 @@ static void put_outage(const struct text *text, const struct availability *write
 
     if (writes->response != NULL)
         text_entry(text, "response", "%s", writes->response);
-    if (writes->flapping != NULL)
+    if (text->result->lockout != NULL && writes->open)
+        text_entry(text, "outage", "unknown, since Ordeal's own login was rejected");
+    else if (writes->flapping != NULL)
         text_entry(&longer, "flapping", "%s", writes->flapping->text);
     else if (!writes->interrupted)
         text_entry(text, "outage", "none");

@@ -148,6 +148,7 @@ static void evaluate_checks(struct result *result)
         arena_adopt(result->arena, &slot->result, release_check);
         evaluate_check(result, slot);
     }
+    result_find_lockout(result);
 }
 
 /* --- the cluster ------------------------------------------------------------------------------ */

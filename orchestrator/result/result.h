@@ -86,6 +86,7 @@ struct result {
     int exit_code;
     const char *reason;                  /* the main one, for every verdict */
     const struct result_check *deciding; /* the check that gave that reason, or NULL */
+    const char *lockout;                 /* a server has rejected Ordeal's own login; or NULL */
     struct reasons reasons;              /* against a pass, besides those of the checks */
     struct texts defects;                /* of the evidence; they are among the reasons */
     struct texts warnings; /* what limits the verdict, such as a primary that was not fenced */

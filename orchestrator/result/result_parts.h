@@ -10,6 +10,7 @@ void result_decide(struct result *result);
 /* Why Ordeal stopped its own load early, or NULL. */
 const char *result_load_stop(const struct result *result);
 /* After the checks. */
+void result_find_lockout(struct result *result);
 void result_find_ending(struct result *result);
 /* These two also add their warnings. */
 void result_find_service(struct result *result);

@@ -42,6 +42,14 @@ static void add_whole(struct reasons *reasons, const char *text)
     reasons->count++;
 }
 
+static void add_first(struct reasons *reasons, const char *text)
+{
+    memmove((void *) (reasons->texts + 1), (const void *) reasons->texts,
+            (REASONS_KEPT - 1) * sizeof *reasons->texts);
+    reasons->texts[0] = text;
+    reasons->count++;
+}
+
 static void find_leftovers(const struct result *result, struct reasons *dirty)
 {
     RECORD_EACH (result->analysis->record, slot_end, slot)
@@ -498,8 +506,11 @@ static enum run_verdict decide(struct result *result)
     const struct event_run_end *end = RECORD_LAST(result->analysis->record, run_end);
     bool early = end != NULL && end->outcome != OUTCOME_COMPLETED;
     bool untouched = early && (end->outcome == OUTCOME_REFUSED || !end->changed);
+    bool dirty = !untouched && not_recovered(result, end);
 
-    if (!untouched && not_recovered(result, end)) {
+    if (result->lockout != NULL)
+        add_first(&result->reasons, result->lockout);
+    if (dirty) {
         add_known_defects(result);
         add_defects(result);
         return RUN_NOT_RECOVERED;

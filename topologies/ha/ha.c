@@ -100,6 +100,11 @@ static const char *hindrance_of(const struct ha_member *member)
                                                                  : "";
 }
 
+bool ha_locks_out(const struct ha_member *member)
+{
+    return member->server.refusal != NULL && strncmp(member->server.refusal, "28", 2) == 0;
+}
+
 static const char *problem_of(struct arena *arena, const struct ha_member *member)
 {
     const char *error = member->server.error;
@@ -109,6 +114,8 @@ static const char *problem_of(struct arena *arena, const struct ha_member *membe
     /* through a connection string, the server may well be up */
     if (error != NULL && member->node != NULL && strcmp(member->node->name, TOPOLOGY_URL_NODE) == 0)
         return error;
+    if (ha_locks_out(member) && error != NULL)
+        return arena_printf(arena, "PostgreSQL rejects Ordeal's own login (%s)", error);
     if (fork_failure_text(member->server.refusal) != NULL)
         return arena_printf(arena, "PostgreSQL is running but %s",
                             fork_failure_text(member->server.refusal));
@@ -314,6 +321,8 @@ const char *ha_no_primary_text(const struct ha_state *state)
     for (size_t i = 0; i < state->count; i++)
         if (ha_late(&state->members[i]))
             return "no primary has answered in time";
+        else if (ha_locks_out(&state->members[i]))
+            return "no primary has admitted Ordeal";
     return "no node is primary";
 }
 

@@ -69,6 +69,8 @@ static bool is_replaced(const struct ha_state *state, const struct ha_member *me
 
 static const char *repair_by_state(const struct ha_state *state, const struct ha_member *member)
 {
+    if (ha_locks_out(member))
+        return "run `ordeal deploy`";
     if (role_is_stopping(member) && is_replaced(state, member))
         return "end it with `pg_ctl stop -m immediate`, and " REJOIN;
     if (role_is_stopping(member))

@@ -128,7 +128,31 @@ START_TEST(a_failed_replay_outranks_the_rewind_that_repeats_it)
 }
 END_TEST
 
+static const struct result *without_primary(struct arena *arena, bool locked_out)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run_drop(run, "recovered");
+    run_event_in_time(run, 11000, "recovery.timeout",
+                      json_pack("{s:i, s:[{s:s, s:s, s:b}], s:s, s:s}", "ms", 1000, "missing",
+                                "node", "n2", "text", "no entry", "locked_out", locked_out, "text",
+                                "", "whose", "Patroni"));
+    return evaluated(arena, run);
+}
+
+START_TEST(a_lost_login_of_ordeal_is_not_the_clusters_failure)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    const struct result *result = without_primary(arena, true);
+
+    ck_assert_int_eq(without_primary(arena, false)->verdict, RUN_FAIL);
+    ck_assert_int_eq(result->verdict, RUN_INCONCLUSIVE);
+    expect_words(result->reason, "n2: no entry, so it is unknown whether the cluster works");
+}
+END_TEST
+
 TEST_MAIN("first cause", 60, NULL, NULL, a_member_that_cannot_rejoin_leads,
           damage_elsewhere_is_not_its_consequence, two_writers_lead_the_commits_that_they_lose,
           a_restart_in_place_is_named, the_refused_login_outranks_what_follows_it,
-          a_failed_replay_outranks_the_rewind_that_repeats_it)
+          a_failed_replay_outranks_the_rewind_that_repeats_it,
+          a_lost_login_of_ordeal_is_not_the_clusters_failure)
