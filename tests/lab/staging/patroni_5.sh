@@ -51,10 +51,16 @@ is_sound() {
     ! grep -E '^error|^[a-z-]* (member|standby|rewind|application)-' "$work/out" || fail "a healthy cluster has findings"
 }
 
+configuration() {
+    local host
+    patronictl show-config
+    for host in "${members[@]}"; do staging on "$host" cat "$yml"; done
+}
+
 deployed() {
     # shellcheck disable=SC2119
     init_site
-    snapshot before
+    configuration >"$work/before"
     expect 0 site deploy --yes
     expect 0 site deploy
     says 'up to date'
@@ -77,27 +83,16 @@ for path, out in zip(sys.argv[1:3], sys.argv[3:]):
     diff "$work"/{first,second} || fail "a switchover has changed the description"
 }
 
-is_primary() { [ "$(staging primary)" = "$1" ]; }
-
-# The files of each member are those of its role, so the first primary leads again.
 undeployed() {
-    until_ok 120 leads_again
-    staging healthy
+    local host
     expect 0 site undeploy --yes
-    is_as before
-}
-
-# Only a synchronous standby can follow, so the way may lead through the third member.
-leads_again() {
-    is_primary pg-01 && return
-    staging healthy
-    patronictl switchover --force --candidate "$(staging sql "SELECT min(application_name)
-        FROM pg_stat_replication WHERE sync_state <> 'async'")"
-    false
+    configuration | diff "$work/before" - || fail "Patroni's configuration has changed"
+    for host in "${members[@]}"; do ! has_rule "$host" ordeal || fail "$host still has rules"; done
 }
 
 # A standby admits neither the application nor other members, and has settings of its own.
 case_roles() {
+    local host
     staging_up
     configure "postgresql:
   pg_hba: null
@@ -112,13 +107,14 @@ case_roles() {
     ! grep track_io_timing "$work/first" | grep -v parameters_replica || fail "a standby's setting is the primary's"
 
     echo "one standby would not wait for the others as the primary"
-    staging on pg-01 sed -i 's/^postgresql:/&\n  parameters_primary: { work_mem: 8MB, synchronous_commit: local }/' "$yml"
-    reload pg-01
+    host=$(staging sql 'SELECT min(application_name) FROM pg_stat_replication')
+    staging on "$host" sed -i 's/^postgresql:/&\n  parameters_primary: { work_mem: 8MB, synchronous_commit: local }/' "$yml"
+    reload "$host"
     findings
-    says '^error standby-synchronous-commit pg-01: synchronous_commit = local'
+    says "^error standby-synchronous-commit $host: synchronous_commit = local"
     ! grep work_mem "$work/out" || fail "one value in two spellings is a difference"
-    staging on pg-01 sed -i '/parameters_primary/d' "$yml"
-    reload pg-01
+    staging on "$host" sed -i '/parameters_primary/d' "$yml"
+    reload "$host"
     undeployed
 }
 
@@ -139,11 +135,7 @@ case_mixed_lists() {
     says '^warning member-difference pg-02: pg_hba.conf lacks .host shop shop'
     staging on pg-02 sed -i 's|^\( *\)- host all all all reject|\1- host shop shop 10.92.0.0/24 scram-sha-256\n&|' "$yml"
     reload pg-02
-    until_ok 120 leads_again
-    staging healthy
-    expect 0 site undeploy --yes
-    ! { patronictl show-config && for host in "${members[@]}"; do staging on "$host" cat "$yml" "$data/pg_hba.conf"; done; } |
-        grep ordeal || fail "rules are left"
+    undeployed
 }
 
 has_no_shop() { ! has_rule "$1" shop; }
