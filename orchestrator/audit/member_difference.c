@@ -86,7 +86,7 @@ static const struct member_kind kinds[] = {
      "settings.max_prepared_transactions settings.max_locks_per_transaction",
      NULL, TRAIT_PRIMARY, TAKEOVER_UNSAFE, "the members with a lower value would stop replaying",
      "Set it to the same value on all members, and restart them."},
-    {"logins.*" MEMBER_OF_STANDBY, .traits = TRAIT_OWN},
+    {"logins.*standby", .traits = TRAIT_OWN}, /* MEMBER_OF_STANDBY */
     {"logins.*", .breaks = "other logins would be accepted"},
     {"tls.certificate", "expired", TRAIT_WRONG, .breaks = "clients that verify it would fail",
      .fix = "Renew the certificate, and reload the configuration."},

@@ -330,6 +330,9 @@ START_TEST(a_standby_with_rules_of_its_own_does_not_answer_for_the_primary)
     ck_assert_ptr_nonnull(strstr(found(), "application-login n2"));
     has(STANDBY, "logins.pg_hba.conf" MEMBER_OF_STANDBY, "local all");
     ck_assert_str_eq(found(), "none");
+    has(STANDBY, "logins.pg_hba.conf", "host other");
+    ck_assert_str_eq(found(), "member-difference n2: pg_hba.conf has `host other` instead of "
+                              "`host app`, unlike on n1, n3");
 }
 END_TEST
 
