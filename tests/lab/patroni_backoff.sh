@@ -11,13 +11,14 @@
 check_is() { holds "[c['verdict'] for c in r['checks'] if c['name'] == '$1'] == ['$2']"; }
 sync_set_is() { [ "$(sql "$(leader)" 'SHOW synchronous_standby_names')" = "$1" ]; }
 
-# The lock expires within 20 s, and the standbys then wait for one or two cycles of 5 s.
+# Before the backoff is over, only a cycle without WAL leads to an election. Autovacuum and the
+# background writer write some of their own, so that need not be the first one.
 failed_over() {
     python3 -c 'import json, sys
 events = [json.loads(line) for line in open(sys.argv[1])]
 at = {e["event"]: e["t"] for e in reversed(events)}
 print("table: a successor was elected %.1f s after the lock had expired" % ((at["ha.elect"] - at["ha.expire"]) / 1e9))
-sys.exit(not 4e9 < at["ha.elect"] - at["ha.expire"] < 14e9)' "$run/journal.ndjson" || fail "no failover after the first cycles"
+sys.exit(not 4e9 < at["ha.elect"] - at["ha.expire"] < 55e9)' "$run/journal.ndjson" || fail "WAL kept arriving"
 }
 
 sed 's/^    ttl: 20/&\n    primary_race_backoff: 60/; s/synchronous_mode: quorum/synchronous_mode: true/' \

@@ -401,6 +401,30 @@ START_TEST(a_hundred_timelines)
 }
 END_TEST
 
+static struct run_builder *withheld_until(int64_t until_ms)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+    struct run_ledger *file = &run->ledgers[1];
+
+    for (struct ledger_record *at = file->records; at < file->records + file->count; at++)
+        if (at->client == RUN_DIRECT_N1 && at->kind == LEDGER_OUTCOME &&
+            at->done_ns >= run_client_ns(5100) && at->done_ns < run_client_ns(until_ms)) {
+            at->class = LEDGER_ABORTED;
+            at->phase = LEDGER_IN_TRANSACTION;
+            at->timeline = 1;
+            memcpy(at->sqlstate, LEDGER_WITHHELD, sizeof LEDGER_WITHHELD);
+        }
+    return run;
+}
+
+START_TEST(a_former_primary_must_be_written_to_once_it_has_a_successor)
+{
+    expect_verdict(withheld_until(7000), "single-writer", NULL, VERDICT_PASS, NULL);
+    expect_verdict(withheld_until(9500), "single-writer", NULL, VERDICT_INCONCLUSIVE,
+                   "n1 (timeline 1) was still a primary after n2");
+}
+END_TEST
+
 TEST_MAIN("check single-writer", 60, NULL, NULL, one_after_the_other, adjacent, overlapping,
           late_answer, fencing_time_is_reported, weak_commits_are_writes_too,
           no_direct_probe_of_a_node, blind_worker, blind_before_the_fault, dead_worker,
@@ -413,4 +437,4 @@ TEST_MAIN("check single-writer", 60, NULL, NULL, one_after_the_other, adjacent, 
           an_asynchronous_old_primary_is_a_second_writer,
           commits_that_hang_on_the_old_primary_are_no_writes, a_new_timeline_on_the_same_node,
           an_unidentified_server_is_told_apart_by_its_timeline, incomplete_evidence_is_no_pass,
-          a_hundred_timelines)
+          a_hundred_timelines, a_former_primary_must_be_written_to_once_it_has_a_successor)

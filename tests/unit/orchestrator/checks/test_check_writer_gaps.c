@@ -784,27 +784,6 @@ START_TEST(a_rebooted_standby_has_not_left_recovery)
 }
 END_TEST
 
-static struct run_builder *withheld_until(int64_t until_ms)
-{
-    struct run_builder *run = run_standard(&(struct run_plan){0});
-
-    for (struct ledger_record *record = NULL; (record = next_of(run, N1, record)) != NULL;)
-        if (record->kind == LEDGER_OUTCOME && is_between(record, 5100, until_ms)) {
-            record->class = LEDGER_ABORTED;
-            record->phase = LEDGER_IN_TRANSACTION;
-            record->timeline = 1;
-            strcpy(record->sqlstate, LEDGER_WITHHELD);
-        }
-    return run;
-}
-
-START_TEST(a_former_primary_must_be_written_to_once_it_has_a_successor)
-{
-    passes(withheld_until(7000));
-    undecided(withheld_until(9500), "n1 (timeline 1) was still a primary after n2");
-}
-END_TEST
-
 TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_decide,
           one_possible_writer_is_no_overlap, the_probes_of_the_others_rule_them_out,
           a_writer_may_begin_and_end_between_its_probes, rare_probes_of_a_slow_server_leave_gaps,
@@ -818,5 +797,4 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
           a_node_may_be_switched_on_again, a_primary_without_its_standbys,
           views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
-          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery,
-          a_former_primary_must_be_written_to_once_it_has_a_successor)
+          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)
