@@ -41,7 +41,8 @@ static const json_t *facts_of(const char *content)
                                     &(struct postgres_describe_request){.secret = "key"},
                                     deadline_in_ms(10000),
                                     connection,
-                                    json_own(arena, json_object())};
+                                    json_own(arena, json_object()),
+                                    .roles = {}};
 
     must_shell("cd %s; printf %%s '%s' >hosts; chmod 644 hosts", server.data, content);
     describe_hosts_file(&self, "hosts");
