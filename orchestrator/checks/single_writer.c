@@ -320,14 +320,17 @@ static void check_withheld(struct single_writer *all, struct values params)
 {
     int64_t pause_ns = values_int(params, "pause-after").value * NS_PER_MS;
 
-    EACH (early, *all->writers)
-        EACH (late, *all->writers)
+    for (size_t i = 0; i < all->writers->count; i++)
+        for (size_t j = 0; j < all->writers->count; j++) {
+            const struct writer *early = &all->writers->items[i], *late = &all->writers->items[j];
+
             if (early->withheld_ns != 0 && must_yield(all, early, late) &&
                 early->withheld_ns - late->first_ns > pause_ns)
                 reasons_add(&all->doubtful,
                             "%s was still a primary after %s had begun to accept writes, and no "
                             "probe wrote to it",
                             writer_text(all, early), writer_text(all, late));
+        }
 }
 
 static void check_evidence(struct single_writer *all)
