@@ -41,6 +41,8 @@ case_remedy() {
     profile 'disk-stall, disk-hung'
     certify_storage 0
     states 'p["hung-drive"]["verdict"] == "pass" and "the watchdog reset" in s["disk-hung"]["note"]'
+    states 's["disk-hung"]["rto"]["failover_ms"] is not None'
+    grep -q 'still hangs, so it boots only' "$labs/$lab/supervisor.log" || fail "the reset ended the hang"
 }
 
 case_manual() {

@@ -24,6 +24,13 @@
 
 enum { BOOT_TIMEOUT_MS = 30000, STOP_TIMEOUT_MS = 120000, LOOK_AGAIN_MS = 5 };
 
+/*
+ * A drive that hangs does so after a reset, too, and the boot waits for it. Nothing can undo the
+ * fault on a node without an agent, so the drive answers again after a time: longer than a manager
+ * needs after its watchdog has fired, and within the boot-time of a lab's topology.
+ */
+enum { HUNG_BOOT_MS = 40000 };
+
 static const char *const state_names[] = {
     [SLOT_OFF] = "off", [SLOT_BOOTING] = "booting", [SLOT_ON] = "on", [SLOT_STOPPING] = "stopping"};
 
@@ -40,13 +47,23 @@ struct slot *supervisor_slot(struct supervisor *supervisor, const char *node)
     return NULL;
 }
 
+static void cancel_timer(struct slot *slot)
+{
+    loop_remove(slot->supervisor->loop, slot->timer);
+    slot->timer = 0;
+}
+
+static void boot_again(void *slot)
+{
+    slot_boot(slot, true, -1);
+}
+
 /* The change is over: tell who asked for it. */
 static void finish(struct slot *slot, enum slot_state state)
 {
     int client = slot->client;
 
-    loop_remove(slot->supervisor->loop, slot->timer);
-    slot->timer = 0;
+    cancel_timer(slot);
     slot->client = -1;
     slot->state = state;
     slot->since_ns = clock_boot_ns();
@@ -57,8 +74,15 @@ static void finish(struct slot *slot, enum slot_state state)
         control_answer(client, json_pack("{s:I, s:i}", "done_ns", (json_int_t) slot->since_ns,
                                          "pid", (int) slot->host_pid));
     slot->failure = (struct error){0};
-    if (state == SLOT_OFF && slot->restarts && client < 0)
-        slot_boot(slot, true, -1);
+    if (state != SLOT_OFF || !slot->restarts || client >= 0)
+        return;
+    if (!slot->hung) {
+        boot_again(slot);
+        return;
+    }
+    log_line(LOG_WARNING, "the drive of node %s still hangs, so it boots only in %d s",
+             slot->node->name, HUNG_BOOT_MS / 1000);
+    slot->timer = loop_at(slot->supervisor->loop, deadline_in_ms(HUNG_BOOT_MS), boot_again, slot);
 }
 
 static void close_channel(struct slot *slot)
@@ -107,11 +131,15 @@ static void look_for_rest(void *argument)
     }
 }
 
-static enum status thaw_volumes(const struct slot *slot, struct error *err)
+static enum status thaw_volumes(struct slot *slot, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    int frozen = 0;
 
-    return volume_thaw_all(lab_path(arena, slot->supervisor->spec->name, slot->node->name), err);
+    TRY(volume_thaw_all(lab_path(arena, slot->supervisor->spec->name, slot->node->name), &frozen,
+                        err));
+    slot->hung = frozen > 0;
+    return STATUS_OK;
 }
 
 static void end_init(const struct slot *slot)
@@ -199,6 +227,7 @@ void slot_stop(struct slot *slot, bool cut, int64_t at_ns, int client)
     struct error err = {0};
 
     if (slot->state == SLOT_OFF) {
+        cancel_timer(slot); /* of a boot that waits for a hung drive */
         control_answer(client,
                        json_pack("{s:I, s:i}", "done_ns", (json_int_t) slot->since_ns, "pid", 0));
         return;
@@ -356,6 +385,7 @@ void slot_boot(struct slot *slot, bool start_agent, int client)
         control_refuse(client, &err);
         return;
     }
+    cancel_timer(slot);
     slot->state = SLOT_BOOTING;
     slot->restarts = false;
     slot->client = client;

@@ -28,6 +28,7 @@ struct slot {
     int64_t lost_ns;           /* when it was last cut off and killed; 0: never */
     int volumes[SLOT_VOLUMES]; /* data, system, WAL: held open until they are shut, or -1 */
     bool restarts;             /* its end was a reboot(2) inside: boot it again */
+    bool hung;                 /* one of its volumes was frozen at its end */
     bool start_agent;          /* as soon as it has booted */
     int client;                /* waits for the change, or -1 */
     struct error failure;      /* why the boot that is being cleared away failed */

@@ -225,7 +225,8 @@ static const char *topmost(struct arena *arena, const char *device)
     return device;
 }
 
-static void thaw(const char *device)
+/* Returns whether it was frozen. */
+static bool thaw(const char *device)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *mounted = topmost(arena, device);
@@ -233,14 +234,13 @@ static void thaw(const char *device)
 
     if (mounted != device && stat(mounted, &layer) == 0 &&
         mapper_resume(layer.st_rdev, NULL) != STATUS_OK)
-        return; /* a thaw would wait for the suspended layer */
+        return true; /* a thaw would wait for the suspended layer */
     OWNED_FD int fd = open_hidden(mounted);
-    if (fd >= 0)
-        ioctl(fd, FITHAW, 0); /* refused when it is not frozen */
+    return fd >= 0 && ioctl(fd, FITHAW, 0) == 0; /* refused when it is not frozen */
 }
 
 /* A fault may have been about to mount it again, and have kept it for that. */
-static void clear_when_unused(const char *device)
+static bool clear_when_unused(const char *device)
 {
     OWNED_FD int fd = open(device, O_RDONLY | O_CLOEXEC);
     char layer[NAME_SIZE];
@@ -250,10 +250,11 @@ static void clear_when_unused(const char *device)
     }
     if (fd >= 0)
         ioctl(fd, LOOP_CLR_FD, 0); /* refused when it has cleared itself meanwhile */
+    return true;
 }
 
-/* Does something with the loop devices whose image lies below the folder, and counts them. */
-static enum status for_each_loop(const char *folder, void (*act)(const char *device),
+/* Acts on the loop devices whose image lies below the folder, and counts those that say true. */
+static enum status for_each_loop(const char *folder, bool (*act)(const char *device),
                                  int *ret_count, struct error *err)
 {
     OWNED_DIR DIR *blocks = opendir("/sys/block");
@@ -266,18 +267,15 @@ static enum status for_each_loop(const char *folder, void (*act)(const char *dev
         if (strncmp(entry->d_name, "loop", 4) != 0 || !is_below(entry->d_name, folder))
             continue;
         snprintf(device, sizeof(device), "/dev/%s", entry->d_name);
-        act(device);
-        count++;
+        count += act(device);
     }
     *ret_count = count;
     return STATUS_OK;
 }
 
-enum status volume_thaw_all(const char *folder, struct error *err)
+enum status volume_thaw_all(const char *folder, int *ret_frozen, struct error *err)
 {
-    int count = 0;
-
-    return for_each_loop(folder, thaw, &count, err);
+    return for_each_loop(folder, thaw, ret_frozen, err);
 }
 
 enum status volume_count_loops(const char *folder, int *ret_count, struct error *err)

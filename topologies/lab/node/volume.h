@@ -36,9 +36,9 @@ enum status volume_hold(const char *where, int *ret_fd, struct error *err);
 enum status volume_cut(int fd, struct error *err);
 /*
  * Before a node ends: whoever waits for a frozen volume (disk.freeze) could not die. Of all loop
- * devices whose image lies below the folder.
+ * devices whose image lies below the folder. `ret_frozen` counts those that were frozen.
  */
-enum status volume_thaw_all(const char *folder, struct error *err);
+enum status volume_thaw_all(const char *folder, int *ret_frozen, struct error *err);
 /* After its end: how many of them are left. Each is told to clear itself when nobody uses it. */
 enum status volume_count_loops(const char *folder, int *ret_count, struct error *err);
 

@@ -89,7 +89,7 @@ enum status lab_clear(const char *name, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const char *group = lab_cgroup(arena, name, NULL, NULL);
-    enum status status = volume_thaw_all(lab_path(arena, name, ""), err);
+    enum status status = volume_thaw_all(lab_path(arena, name, ""), &(int){0}, err);
 
     if (status == STATUS_OK)
         status = kill_supervisor(name, err);
