@@ -9,6 +9,7 @@
 #include "orchestrator/audit/audit.h"
 #include "orchestrator/audit/failover_gate.h"
 #include "orchestrator/audit/member.h"
+#include "orchestrator/audit/objections.h"
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/checks/check.h"
 #include "topologies/archive/archiver.h"
@@ -261,7 +262,7 @@ const struct audit_rule archive_rules[] = {
      .fix = "Let archive_command end with the archiver's exit status. To keep its output, use "
             "`>>FILE 2>&1`.",
      .check = hidden_failure},
-    {.id = "archive-outage",
+    {.id = ARCHIVE_OUTAGE_RULE,
      .source = FACT_MEMBERS,
      .severity = AUDIT_ERROR,
      .why = "PostgreSQL keeps WAL until it is archived, and stops when the volume is full.",

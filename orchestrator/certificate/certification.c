@@ -12,6 +12,7 @@
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/certificate.h"
 #include "orchestrator/certificate/first_page.h"
+#include "orchestrator/certificate/manifest.h"
 #include "orchestrator/certificate/preview.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/upgrade.h"
@@ -125,6 +126,33 @@ static enum status take_earlier_runs(struct certification *self, struct error *e
     return STATUS_OK;
 }
 
+/* An earlier release has repeated runs that had failed before their interruption. */
+static enum status recall_failures(struct certification *self, struct error *err)
+{
+    const struct values attempts = {self->state.unfinished};
+
+    EACH_KEY (directory, attempts) {
+        OWNED_ARENA struct arena *arena = arena_new();
+        const char *name = values_text(values_in(attempts, directory), "scenario");
+        const char *folder = state_path(&self->state, directory);
+        struct entry *entry = NULL;
+        struct result *result = NULL;
+        struct error unreadable = {0};
+
+        EACH (other, self->entries)
+            if (choice_is(name, other->name) && (entry == NULL || other->state == ENTRY_FAILED))
+                entry = other;
+        if (entry == NULL || entry->state == ENTRY_FAILED ||
+            result_evaluate(arena, folder, &result, &unreadable) != STATUS_OK ||
+            result->ending.failure == NULL)
+            continue;
+        entry_take(self->arena, entry, result);
+        entry->directory = arena_strdup(self->arena, directory);
+        TRY(manifest_sha256(self->arena, folder, &entry->sha256, err));
+    }
+    return STATUS_OK;
+}
+
 /* Runs that were set aside have written WAL, too, and may have taken the base backup. */
 static enum status recall_archive(struct certification *self, struct error *err)
 {
@@ -194,7 +222,7 @@ static enum status set_aside_outdated(struct certification *self, struct error *
         struct entry *entry = &self->entries.items[i];
         struct dry_run now = {.scenario = entry->recorded};
 
-        if (!entry_is_final(entry) || entry->state == ENTRY_FAILED)
+        if (!entry_is_final(entry) || entry_has_failure(entry))
             continue;
         if (!same_profile || entry->old_page_check)
             TRY(dry_run(self, i, &now, err));
@@ -260,7 +288,7 @@ static bool is_due(const struct certification *self, size_t index)
 {
     const struct entry *entry = &self->entries.items[index];
 
-    return why_left_out(self, index) == NULL &&
+    return why_left_out(self, index) == NULL && !entry_has_failure(entry) &&
            !(self->options->retry ? entry_has_decided(entry) : entry_is_final(entry));
 }
 
@@ -331,7 +359,10 @@ static enum status examine(struct certification *self, struct error *err)
         doctor_examine(self->arena, options->topology, options->session, options->production);
     enum status status = state_take_cluster(&self->state, diagnosis, err);
     self->facts = diagnosis->facts;
-    self->entries.findings = diagnosis->findings;
+    self->entries.findings = (struct audit_findings){0};
+    EACH (finding, diagnosis->findings) /* find_wal_times() judges the space from before the runs */
+        if (self->first_facts == NULL || strcmp(finding->rule->id, ARCHIVE_OUTAGE_RULE) != 0)
+            *LIST_ADD(self->arena, self->entries.findings) = *finding;
     self->entries.promise = &self->state.saved.cluster.promise;
     self->entries.asynchronous = self->state.saved.at_start.asynchronous;
     self->entries.withholds_promotion =
@@ -383,7 +414,8 @@ static enum status write_reports(struct certification *self, const struct certif
     for (size_t i = 0; i < self->entries.count; i++) {
         const struct entry *entry = &self->entries.items[i];
 
-        if (!entry_has_decided(entry) && entry->state != ENTRY_INCONCLUSIVE)
+        if (sequence->parts[i].verdict == NULL ||
+            (!entry_has_decided(entry) && entry->state != ENTRY_INCONCLUSIVE))
             part_skip(self->arena, &sequence->parts[i], entry->reason, false);
     }
     sequence->count = sequence->wanted;
@@ -468,6 +500,7 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     TRY(upgrade_find_runs(&self->sequence, err));
     TRY(prepare_signer(self, err));
     TRY(take_earlier_runs(self, err));
+    TRY(recall_failures(self, err));
     TRY(recall_archive(self, err));
     TRY(examine(self, err));
     self->first_facts = self->facts;
@@ -480,7 +513,9 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
         return status;
     TRY(check_archive(self, err));
     self->entries.archive = self->sequence.archive.report;
-    if (!has_failed_run(self) && !archive_report_fails(&self->entries.archive))
+    /* An error stays although a reboot in a run may have removed it, as it does a mount option. */
+    if (!has_failed_run(self) && !archive_report_fails(&self->entries.archive) &&
+        verdict_objections(self->arena, &self->entries).count == 0)
         TRY(examine(self, err));
     return issue(self, ret_certificate, err);
 }

@@ -31,6 +31,11 @@ bool entry_has_decided(const struct entry *entry)
     return entry->state == ENTRY_PASSED || entry->state == ENTRY_FAILED;
 }
 
+bool entry_has_failure(const struct entry *entry)
+{
+    return entry->state == ENTRY_FAILED || entry->broken != NULL;
+}
+
 /* ---- figures ---- */
 
 static json_t *rto_json(const struct result *result)
@@ -150,6 +155,18 @@ static void take_members(struct arena *arena, struct entry *entry, const struct 
     }
 }
 
+static const char *note_of(struct arena *arena, const struct result *result, uint64_t tested)
+{
+    const char *note = parts_note(arena, result, tested);
+
+    EACH (slot, result->checks)
+        if (slot->counts && slot->result.verdict == VERDICT_PASS && slot->result.omitted != NULL)
+            note = arena_printf(arena, "%s%s%s was checked only in part; not checked: %s",
+                                note != NULL ? note : "", note != NULL ? "; " : "",
+                                slot->check->name, slot->result.omitted);
+    return note;
+}
+
 void entry_take(struct arena *arena, struct entry *entry, const struct result *result)
 {
     const struct result_versions *versions = &result->versions;
@@ -158,13 +175,21 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     entry->reason = arena_strdup(arena, reason_of(result, entry->state));
     entry->recorded = json_own(arena, values_member_json(result->run->head.source, "scenario"));
     entry->old_page_check = has_old_page_check(result->analysis->record);
-    if (!entry_is_final(entry) || result->verdict == RUN_REFUSED)
+    if (result->verdict == RUN_REFUSED)
         return;
-    take_members(arena, entry, result->analysis->record);
     entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;
-    entry->note = parts_note(arena, result, entry->tested);
+    entry->passed = entry->state == ENTRY_FAILED ? parts_passed_by(result) & entry->tested : 0;
     entry->lost = result->figures.commits.verified ? result->figures.commits.lost : 0;
     promises_take(arena, entry, result);
+    if (!entry_has_decided(entry) && entry->broken != NULL) {
+        entry->state = ENTRY_FAILED;
+        entry->reason =
+            arena_printf(arena, "promise.%s is broken; %s", entry->broken, entry->reason);
+    }
+    if (!entry_is_final(entry))
+        return;
+    take_members(arena, entry, result->analysis->record);
+    entry->note = note_of(arena, result, entry->tested);
     entry->measured = json_own(arena, measured_json(result));
     json_object_set_new(entry->measured, "stresses", stresses_json(result));
     if (result->service != NULL)

@@ -30,13 +30,15 @@ struct entry {
     const char *name, *title;
     bool optional;
     uint64_t aims, tested; /* conditions, as in parts.h */
+    uint64_t passed;       /* those of `tested` whose own checks passed, although the run failed */
     unsigned promise_aims; /* of promises_aimed_at() */
     struct promise_figure promises[PROMISE_KINDS];
+    const char *broken; /* as promises_broken_by() */
     const char *limit_reason;
     struct texts warnings;
     enum entry_state state;
     const char *reason;
-    const char *note;               /* as parts_note() */
+    const char *note;               /* what qualifies its parts and checks, or NULL */
     const char *directory, *sha256; /* of a final run, within the certificate's directory */
     int64_t lost;                   /* commits */
     const char *archiver;           /* with its version, or NULL */
@@ -56,6 +58,8 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
 bool entry_is_final(const struct entry *entry);
 /* It passed or failed. */
 bool entry_has_decided(const struct entry *entry);
+/* It failed, or broke a promise. Such a run is never repeated. */
+bool entry_has_failure(const struct entry *entry);
 enum test_verdict entry_verdict(const struct entry *entry);
 /* An item of `scenarios` in certificate.json; the caller owns it. */
 json_t *entry_json(const struct entry *entry);

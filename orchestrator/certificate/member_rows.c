@@ -5,21 +5,12 @@
 
 #include "orchestrator/certificate/documents.h"
 
-/* `node` NULL: against any member. */
 static const struct audit_finding *error_of(const struct entries *entries, const char *node)
 {
     EACH (finding, entries->findings)
-        if (finding->checked && finding->rule->takeover != TAKEOVER_WORKS &&
-            finding->node != NULL && (node == NULL || strcmp(finding->node, node) == 0))
+        if (audit_is_cluster_error(finding) && choice_is(finding->node, node))
             return finding;
     return NULL;
-}
-
-const char *member_rows_error(struct arena *arena, const struct entries *entries)
-{
-    const struct audit_finding *error = error_of(entries, NULL);
-
-    return error != NULL ? arena_printf(arena, "%s: %s", error->node, error->text) : NULL;
 }
 
 static struct certified_member row_of(struct arena *arena, const struct entries *entries,

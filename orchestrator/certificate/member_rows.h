@@ -5,8 +5,6 @@
 
 #include "orchestrator/certificate/verdict.h"
 
-/* The first error of `entries->findings` against a member, as "n2: ..."; or NULL. */
-const char *member_rows_error(struct arena *arena, const struct entries *entries);
 /* A certified_member for each database node of the description. */
 json_t *member_rows_json(struct arena *arena, const struct entries *entries, struct values nodes);
 

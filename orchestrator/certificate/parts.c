@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "orchestrator/analysis/expectations.h"
 #include "orchestrator/analysis/outage/outage.h"
 #include "orchestrator/audit/site.h"
@@ -149,6 +150,38 @@ static bool has_decided(const struct result *result, const char *name)
            (check->result.verdict == VERDICT_PASS || check->result.verdict == VERDICT_FAIL);
 }
 
+/* Of the checks of the archive, or of the others. Those also need a run that went as planned. */
+static enum verdict own_verdict(const struct result *result, bool of_archive)
+{
+    static const char *const archive_checks[] = {"archive", "archiver", "backup", "restore", NULL};
+    bool doubtful = !of_archive && result->reasons.count > 0, any_failed = false;
+
+    EACH (slot, result->checks) {
+        bool failed = slot->counts && slot->result.verdict == VERDICT_FAIL && !slot->cut_short;
+
+        any_failed |= failed;
+        if (!slot->counts || text_is_one_of(slot->check->name, archive_checks) != of_archive)
+            continue;
+        if (failed)
+            return VERDICT_FAIL;
+        doubtful |= slot->cut_short || slot->result.verdict == VERDICT_INCONCLUSIVE;
+    }
+    if (!of_archive && !any_failed && result->ending.failure != NULL) /* by a stop condition */
+        return VERDICT_FAIL;
+    return doubtful ? VERDICT_INCONCLUSIVE : VERDICT_PASS;
+}
+
+static uint64_t conditions_with(const struct result *result, enum verdict verdict)
+{
+    return (own_verdict(result, true) == verdict ? TESTS_OF_ARCHIVE : 0) |
+           (own_verdict(result, false) == verdict ? ~TESTS_OF_ARCHIVE : 0);
+}
+
+uint64_t parts_passed_by(const struct result *result)
+{
+    return conditions_with(result, VERDICT_PASS);
+}
+
 bool parts_hit_primary(const struct result *result, const struct injected *fault)
 {
     const char *primary = NULL;
@@ -159,13 +192,26 @@ bool parts_hit_primary(const struct result *result, const struct injected *fault
     return fault->placed && primary != NULL && strcmp(primary, fault->node) == 0;
 }
 
-/* That ends the fault, although new connections may need a moment longer. */
+/*
+ * That ends the fault, although new connections may need a moment longer. A host that was reset can
+ * come back as the primary of a new timeline, which is no failover.
+ */
 static bool failed_over_during(const struct result *result, const struct injected *fault)
 {
     const struct outage *outage = outage_of(result->analysis);
     const struct ack *first = outage_first(outage, outage_timeline_at(outage, fault->f0_ns) + 1, 0);
 
-    return first != NULL && first->done_ns <= fault->held_ns;
+    EACH (term, result->primaries)
+        if (first != NULL && term->timeline == first->timeline)
+            return strcmp(term->node, fault->node) != 0 &&
+                   (fault->reset || first->done_ns <= fault->held_ns);
+    return false;
+}
+
+/* A drive that has failed or hangs does not come back, as it does with an undo or a reset. */
+static bool drive_was_lost(const struct result *result, const struct injected *fault)
+{
+    return failed_over_during(result, fault) || own_verdict(result, false) == VERDICT_FAIL;
 }
 
 static bool passed_by_undo(const struct result *result, const struct injected *fault)
@@ -176,18 +222,80 @@ static bool passed_by_undo(const struct result *result, const struct injected *f
     return false;
 }
 
-/* With a generous limit a run can pass by its undo, although a hung drive never resumes. */
 static uint64_t tested_stall(const struct result *result, const struct injected *fault,
                              uint64_t conditions)
 {
     const struct run_step *step = step_named(result->analysis->record, fault->step);
     const struct end_condition *end = end_condition_of(step);
 
-    if (step == NULL || (end->awaits_failover && passed_by_undo(result, fault)))
+    if (step == NULL || (end->awaits_failover && !drive_was_lost(result, fault)))
         return 0;
     return stall_of(conditions, end,
                     end->is_open_ended ? (fault->held_ns - fault->f0_ns) / NS_PER_MS
                                        : fault->hold_ms);
+}
+
+static bool takes_node(const struct injected *injected)
+{
+    const struct fault *fault = fault_find(injected->fault);
+
+    return fault != NULL && injected->effective && injected->placed &&
+           fault_failure_kind(fault, injected->params.json) == FAILURE_NODE;
+}
+
+/* Nodes that a one-shot fault takes are away for at least a moment. */
+static int64_t away_until_ns(const struct injected *fault)
+{
+    if (!fault->holds)
+        return fault->f1_ns + NS_PER_SECOND;
+    return fault->undone_ns != 0 ? fault->undone_ns : INT64_MAX;
+}
+
+static bool was_away_with(const struct result *result, const char *node,
+                          const struct injected *fault)
+{
+    EACH (other, result->faults)
+        if (strcmp(other->node, node) == 0 && takes_node(other) &&
+            other->f0_ns <= away_until_ns(fault) && fault->f0_ns <= away_until_ns(other))
+            return true;
+    return false;
+}
+
+/* Client and power nodes are spared, since the test needs them. */
+static bool took_zone(const struct result *result, const struct injected *fault)
+{
+    const struct run_topology *topology = result->analysis->record->topology;
+    const char *zone = NULL;
+
+    EACH (node, topology->nodes)
+        zone = strcmp(node->name, fault->node) == 0 ? node->zone : zone;
+    EACH (node, topology->nodes)
+        if (choice_is(zone, node->zone) &&
+            (node->roles & (1U << NODE_CLIENT | 1U << NODE_POWER)) == 0 &&
+            !was_away_with(result, node->name, fault))
+            return false;
+    return zone != NULL && takes_node(fault);
+}
+
+static bool came_again(const struct result *result, const struct injected *fault)
+{
+    EACH (other, result->faults)
+        if (other != fault && other->effective && strcmp(other->step, fault->step) == 0 &&
+            strcmp(other->node, fault->node) == 0)
+            return true;
+    return false;
+}
+
+/* A step's role says only what it aims at. A fault without an impact merely slows its node down. */
+static bool has_happened(const struct result *result, const struct injected *fault, uint64_t own)
+{
+    unsigned impact = fault_impact(fault_find(fault->fault), fault->params.json);
+
+    if (own == TESTS_FLAPPING)
+        return impact != 0 && (came_again(result, fault) || result->ending.failure != NULL);
+    if (own == TESTS_PROXY)
+        return (impact & IMPACT_PROXY) != 0;
+    return parts_hit_primary(result, fault) && (own != TESTS_ZONE || took_zone(result, fault));
 }
 
 static uint64_t tested_by_fault(const struct result *result, const struct injected *injected)
@@ -202,13 +310,14 @@ static uint64_t tested_by_fault(const struct result *result, const struct inject
                        ? 0
                        : own_part_of(fault, values_text(step->target, "role"), step->flap != NULL);
     if (own != 0)
-        return has_decided(result, "failover-time") ? own : 0;
+        return has_decided(result, "failover-time") && has_happened(result, injected, own) ? own
+                                                                                           : 0;
     uint64_t conditions = conditions_of(fault, injected->params.json, numbers);
     if ((conditions & CAUSES_OOM_WITHOUT_SWAP) != 0) /* pressure can go no further there */
         conditions |= CAUSES_SWAPPING;
     if (!result->figures.availability.interrupted) /* commits do not need that volume */
         conditions &= ~(uint64_t) (CAUSES_DRIVE_FAILURE | CAUSES_BLOCKED_WRITES);
-    if (passed_by_undo(result, injected)) /* a drive that has failed does not come back */
+    if (!drive_was_lost(result, injected))
         conditions &= ~(uint64_t) CAUSES_DRIVE_FAILURE;
     return parts_hit_primary(result, injected) && has_decided(result, "failover-time")
                ? by_volume(conditions, injected->params) |
@@ -258,7 +367,8 @@ uint64_t parts_tested_by(const struct result *result)
     }
     if (struck && met_backlog(result))
         conditions |= worst_moment_of(conditions);
-    return without_overlap(conditions | (flushes_step(result) != NULL ? TESTS_FLUSHES : 0));
+    conditions = without_overlap(conditions | (flushes_step(result) != NULL ? TESTS_FLUSHES : 0));
+    return conditions & ~conditions_with(result, VERDICT_INCONCLUSIVE);
 }
 
 const char *parts_note(struct arena *arena, const struct result *result, uint64_t tested)
@@ -280,7 +390,7 @@ const char *parts_note(struct arena *arena, const struct result *result, uint64_
     return arena_printf(arena, "%s%s",
                         (tested & CAUSES_BLOCKED_READS) != 0 ? "reads and writes stalled"
                                                              : "writes stalled, but reads did not",
-                        reset ? "; the watchdog reset the node, which ended the fault" : "");
+                        reset ? "; the watchdog reset the node" : "");
 }
 
 bool parts_imposed_outage(const struct result *result, uint64_t tested)

@@ -27,6 +27,8 @@ enum : uint64_t {
     TESTS_FLAPPING = UINT64_C(1) << 28,
     TESTS_PROXY = UINT64_C(1) << 29,
     TESTS_DRIVE = CAUSES_DRIVE_FAILURE | TESTS_DRIVE_STALL | TESTS_HUNG_DRIVE,
+    /* The checks of the archive judge these, and the other checks all others: */
+    TESTS_OF_ARCHIVE = TESTS_ARCHIVE | TESTS_RESTORE | TESTS_CLUSTER_BACKUP,
     /* Required only by a profile that aims at them: */
     TESTS_ON_REQUEST = TESTS_WORST_MOMENT | TESTS_DRIVE | TESTS_FLUSHES,
     /* Listed only by a profile that aims at them, and required only where they can be tested: */
@@ -47,8 +49,10 @@ uint64_t parts_aimed_at(const struct scenario *scenario);
 void parts_waive(struct step *step, uint64_t conditions);
 /* Was the fault's node the primary when it began? */
 bool parts_hit_primary(const struct result *result, const struct injected *fault);
-/* What it did test, whatever the verdict. */
+/* What it did test: the failure happened, and its own checks passed or failed. */
 uint64_t parts_tested_by(const struct result *result);
+/* The conditions whose own checks it has passed, whatever its other checks say. */
+uint64_t parts_passed_by(const struct result *result);
 /* What qualifies the parts that it has `tested`, or NULL. */
 const char *parts_note(struct arena *arena, const struct result *result, uint64_t tested);
 /* Did writes have to wait for the end of a fault that it has `tested` and passed? */

@@ -36,6 +36,19 @@ static struct entries at_best(struct arena *arena, const struct entries *entries
     return best;
 }
 
+/* Returns whether it has written any. */
+static bool put_failures(struct arena *arena, const struct entries *entries, struct buffer *out)
+{
+    const struct objections objections = verdict_objections(arena, entries);
+    const char *failure = verdict_failure(arena, entries);
+
+    EACH (objection, objections)
+        certificate_line(out, "cannot pass", objection->text);
+    if (failure != NULL && objections.count == 0)
+        certificate_line(out, "cannot pass", failure);
+    return failure != NULL;
+}
+
 static void put_gaps(struct arena *arena, const struct entries *best, struct buffer *out)
 {
     const struct values gaps =
@@ -65,7 +78,7 @@ static void put_gaps(struct arena *arena, const struct entries *best, struct buf
         }
     if (all[0] != '\0')
         certificate_line(out, "will omit", all + 2);
-    if (required[0] != '\0')
+    if (!put_failures(arena, best, out) && required[0] != '\0')
         certificate_line(
             out, "warning",
             arena_printf(arena, "the certificate can pass only with --without %s", required + 1));

@@ -192,6 +192,16 @@ static void judge_archive_outage(struct arena *arena, const struct entries *entr
                     : "load.wal-rate in the topology would test it";
 }
 
+const char *promises_broken_by(struct arena *arena, const struct run_promise *promise,
+                               const struct entry *entry)
+{
+    for (enum promise_kind kind = 0; kind < PROMISE_KINDS; kind++)
+        if (entry->promises[kind].outcome == OUTCOME_BROKEN &&
+            limit_text(arena, promise, kind) != NULL)
+            return promise_names[kind];
+    return NULL;
+}
+
 struct promise_rows promise_rows(struct arena *arena, const struct entries *entries)
 {
     struct promise_rows rows = {0};

@@ -22,5 +22,8 @@ unsigned promises_aimed_at(const struct scenario *scenario);
 void promises_take(struct arena *arena, struct entry *entry, const struct result *result);
 /* One for each promise that is stated. */
 struct promise_rows promise_rows(struct arena *arena, const struct entries *entries);
+/* The name of the first stated promise that its run has broken, or NULL. */
+const char *promises_broken_by(struct arena *arena, const struct run_promise *promise,
+                               const struct entry *entry);
 
 #endif

@@ -158,6 +158,22 @@ static const char *limit_reason(struct arena *arena, const struct result *result
                         description != NULL ? description : "");
 }
 
+/*
+ * A run without a verdict can still have broken a promise, with a time that its check has measured
+ * and accepted under the scenario's longer limit. A dead orchestrator may have prolonged that time.
+ */
+static bool stays_broken(const struct result *result, unsigned kind, struct promise_figure figure)
+{
+    const char *check = kind == PROMISED_FAILOVER ? "failover-time" : "recovery";
+
+    RECORD_EACH (result->analysis->record, run_interrupted, interruption)
+        if (interruption->died)
+            return false;
+    return (kind == PROMISED_FAILOVER || kind == PROMISED_RECOVERY) &&
+           figure.outcome == OUTCOME_BROKEN && result->ending.recorded &&
+           result_check(result, check)->result.verdict == VERDICT_PASS;
+}
+
 void promises_take(struct arena *arena, struct entry *entry, const struct result *result)
 {
     const struct run_promise *promise = &result->analysis->record->topology->promise;
@@ -166,8 +182,6 @@ void promises_take(struct arena *arena, struct entry *entry, const struct result
                        (result->figures.availability.failover_ns.known ? 0 : 1 << PROMISED_SLOTS);
 
     entry->limit_reason = limit_reason(arena, result);
-    if (!entry_has_decided(entry))
-        return;
     memcpy(figures, result->figures.promises, sizeof entry->promises);
     figures[PROMISED_DURABILITY] = of_durability(result, entry);
     figures[PROMISED_FAILOVER] = of_failover(result, entry, (double) promise->failover_ms);
@@ -179,6 +193,9 @@ void promises_take(struct arena *arena, struct entry *entry, const struct result
         figures[PROMISED_FAILOVER] = figures[PROMISED_SERVICE] = figures[PROMISED_RECOVERY] =
             (struct promise_figure){0};
     for (unsigned kind = 0; kind < PROMISE_KINDS; kind++)
-        if (figures[kind].outcome == OUTCOME_KEPT && (untried & 1U << kind) != 0)
+        if (!entry_has_decided(entry) && !stays_broken(result, kind, figures[kind]))
+            figures[kind] = (struct promise_figure){0};
+        else if (figures[kind].outcome == OUTCOME_KEPT && (untried & 1U << kind) != 0)
             figures[kind].outcome = OUTCOME_NONE;
+    entry->broken = promises_broken_by(arena, promise, entry);
 }

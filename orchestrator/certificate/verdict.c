@@ -7,7 +7,6 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/certificate/documents.h"
-#include "orchestrator/certificate/member_rows.h"
 #include "orchestrator/certificate/promises.h"
 
 /* An optional scenario that the cluster cannot do leaves its part to the others. */
@@ -20,7 +19,8 @@ static bool leaves_doubt(const struct entry *entry)
 static const struct entry *first_failure(const struct entries *entries, uint64_t conditions)
 {
     EACH (entry, *entries)
-        if (entry->state == ENTRY_FAILED && (conditions == 0 || (entry->tested & conditions) != 0))
+        if (entry->state == ENTRY_FAILED &&
+            (conditions == 0 || (entry->tested & ~entry->passed & conditions) != 0))
             return entry;
     return NULL;
 }
@@ -209,25 +209,41 @@ static struct gaps find_gaps(struct arena *arena, const struct entries *entries,
 
 /* ---- the whole ---- */
 
-/* Lost commits come before any other failure. */
-static const char *why_failed(struct arena *arena, const struct entries *entries)
+struct objections verdict_objections(struct arena *arena, const struct entries *entries)
 {
+    struct objections found = objections_of(arena, &entries->findings, entries->asynchronous);
+
+    if (entries->asynchronous != NULL && entries->withholds_promotion)
+        found.items[0].text =
+            arena_printf(arena, "%s; `promote: allow-loss` in the topology would show how many",
+                         found.items[0].text);
+    return found;
+}
+
+/* Lost commits come before any other failure. */
+const char *verdict_failure(struct arena *arena, const struct entries *entries)
+{
+    const struct objections objections = verdict_objections(arena, entries);
+    const struct promise_rows promises = promise_rows(arena, entries);
     const struct entry *failed = first_failure(entries, 0);
 
     EACH (entry, *entries)
-        if (entry->state == ENTRY_FAILED && entry->lost > 0 &&
-            (failed == NULL || failed->lost == 0))
-            failed = entry;
-    const char *run =
-        failed == NULL ? "" : arena_printf(arena, "%s: %s", failed->name, failed->reason);
-    if (entries->asynchronous == NULL || (failed != NULL && failed->lost > 0))
-        return run;
-    return arena_printf(
-        arena, "replication is asynchronous, so a failover can lose commits (%s)%s%s%s",
-        entries->asynchronous,
-        entries->withholds_promotion ? "; `promote: allow-loss` in the topology would show how many"
-                                     : "",
-        failed == NULL ? "" : "; ", run);
+        if (entry->state == ENTRY_FAILED && entry->lost > 0)
+            return arena_printf(arena, "%s: %s", entry->name, entry->reason);
+    if (failed != NULL)
+        return arena_printf(
+            arena, "%s%s%s: %s", entries->asynchronous != NULL ? objections.items[0].text : "",
+            entries->asynchronous != NULL ? "; " : "", failed->name, failed->reason);
+    if (objections.count > 0)
+        return objections.items[0].text;
+    if (archive_report_fails(&entries->archive))
+        return archive_report_failure(arena, &entries->archive);
+    if (entries->wal_shortfall != NULL)
+        return entries->wal_shortfall;
+    EACH (promise, promises)
+        if (promise->verdict == PROMISE_BROKEN)
+            return arena_printf(arena, "promise.%s is broken: %s", promise->name, promise->text);
+    return NULL;
 }
 
 static size_t count_passed(const struct entries *entries)
@@ -257,30 +273,16 @@ json_t *verdict_json(struct arena *arena, const struct entries *entries)
 {
     const struct promise_rows promises = promise_rows(arena, entries);
     const struct gaps gaps = find_gaps(arena, entries, promises);
-    const struct certified_promise *broken = NULL;
+    const char *failure = verdict_failure(arena, entries);
     json_t *rows = json_array();
     enum certified verdict = CERTIFIED_INCOMPLETE;
     const char *reason = "no scenario was run";
 
-    EACH (promise, promises) {
+    EACH (promise, promises)
         json_array_append_new(rows, JSON_FROM(certified_promise, promise));
-        broken = broken == NULL && promise->verdict == PROMISE_BROKEN ? promise : broken;
-    }
-    if (first_failure(entries, 0) != NULL || entries->asynchronous != NULL) {
+    if (failure != NULL) {
         verdict = CERTIFIED_FAIL;
-        reason = why_failed(arena, entries);
-    } else if (archive_report_fails(&entries->archive)) {
-        verdict = CERTIFIED_FAIL;
-        reason = archive_report_failure(arena, &entries->archive);
-    } else if (member_rows_error(arena, entries) != NULL) {
-        verdict = CERTIFIED_FAIL;
-        reason = member_rows_error(arena, entries);
-    } else if (entries->wal_shortfall != NULL) {
-        verdict = CERTIFIED_FAIL;
-        reason = entries->wal_shortfall;
-    } else if (broken != NULL) {
-        verdict = CERTIFIED_FAIL;
-        reason = arena_printf(arena, "promise.%s is broken: %s", broken->name, broken->text);
+        reason = failure;
     } else if (gaps.missing[0] != '\0') {
         reason = arena_printf(arena, "not tested: %s", gaps.missing);
     } else if (count_passed(entries) > 0) {

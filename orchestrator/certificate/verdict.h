@@ -3,7 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_VERDICT_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_VERDICT_H
 
-#include "orchestrator/audit/audit.h"
+#include "orchestrator/audit/objections.h"
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/certificate/entry.h"
 #include "orchestrator/certificate/waivers.h"
@@ -23,6 +23,9 @@ struct entries {
     bool wal_rate_is_stated;           /* or was measured under the stated load */
 };
 
+struct objections verdict_objections(struct arena *arena, const struct entries *entries);
+/* Why the verdict is FAIL, whatever the remaining runs show; or NULL. */
+const char *verdict_failure(struct arena *arena, const struct entries *entries);
 /* The verdict with its reason, parts, promises, waivers and not_tested; the caller owns them. */
 json_t *verdict_json(struct arena *arena, const struct entries *entries);
 

@@ -40,6 +40,7 @@ struct door {
     struct wait longest;
     bool shut_out;         /* the last login did not get in */
     struct interval range; /* of the longest wait, had every login begun on time */
+    int64_t failed_ns;     /* when a wait first exceeded the limit; 0: none did */
     int64_t pause_ns;      /* the longest time for which a login was overdue */
 };
 
@@ -159,6 +160,8 @@ static void end_wait(const struct access *access, struct door *door, struct wait
     wait->to_ns = to_ns;
     wait->ns = with_primary(access, wait->from_ns, to_ns);
     series_add(&door->waits, wait->ns);
+    if (wait->ns - wait->paused_ns > access->max_ns && door->failed_ns == 0)
+        door->failed_ns = to_ns - (wait->ns - wait->paused_ns - access->max_ns);
     if (wait->ns >= door->longest.ns)
         door->longest = *wait;
     widen(access, door, wait, to_ns);
@@ -393,6 +396,8 @@ static enum status evaluate(struct analysis *analysis, struct values params,
 
     judge_doors(&access);
     put_numbers(&access, result);
+    check_failed_by(result, access.admin.failed_ns);
+    check_failed_by(result, access.replication.failed_ns);
     conclude(&access, result);
     return STATUS_OK;
 }

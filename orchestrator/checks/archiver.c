@@ -57,6 +57,7 @@ static void judge_rate(struct analysis *analysis, const struct archiver_rate *ra
         result->resolution =
             json_real((rate->most_per_second - rate->per_second) * segment_bytes / 0x1p20);
     if (rate->most_per_second * segment_bytes < load && behind && rate->seconds >= FAILURE_MIN_S) {
+        check_failed_by(result, INT64_MIN); /* no early end makes an archiver slow */
         check_conclude(result, VERDICT_FAIL,
                        "%s, so the WAL volume will fill up; %lld segments were waiting. Upload "
                        "more segments at once, or use faster storage",

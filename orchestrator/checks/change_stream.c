@@ -42,6 +42,8 @@ static void report_set(struct evaluation *e, struct reasons *reasons, const char
         reasons_add(reasons, "%s", text);
     else
         check_warning(e->result, "%s", text);
+    if (reasons == &e->failures && set->times.count > 0)
+        check_failed_by(e->result, set->times.first_ns);
     struct lane_span span = {"stream", arena_printf(e->arena, "%s: %" PRIu64, key, set->count),
                              reasons != NULL, set->times.first_ns, set->times.last_ns};
     if (set->times.count > 0)
@@ -85,9 +87,11 @@ static void evaluate_slot(struct evaluation *e)
     else if (!changes->caught_up)
         reasons_add(&e->doubts,
                     "the consumer ended before it had caught up with the final primary%s", error);
-    RECORD_EACH (e->record, slot_unusable, copy)
+    RECORD_EACH (e->record, slot_unusable, copy) {
         reasons_add(&e->failures, "the slot was not ready for another failover at step %s: %s",
                     copy->step, copy->text);
+        check_failed_by(e->result, record_time(e->record, &copy->head).value);
+    }
 }
 
 static void evaluate_delay(struct evaluation *e)
@@ -103,6 +107,8 @@ static void evaluate_delay(struct evaluation *e)
                        : OUTCOME_DOUBTFUL,
         .value = KNOWN(ns.high / NS_PER_MS),
         .resolution = (ns.high - ns.low) / NS_PER_MS};
+    if (e->start->delay_ms.known && outcome == LIMIT_EXCEEDED)
+        check_failed_by(e->result, e->changes.delayed_ns + e->start->delay_ms.value * NS_PER_MS);
     if (e->start->delay_ms.known && outcome != LIMIT_MET)
         reasons_add(outcome == LIMIT_EXCEEDED ? &e->failures : &e->doubts,
                     "a transaction was delivered %s%.3f s after its acknowledgment, limit %.3f s",

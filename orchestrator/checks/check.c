@@ -107,6 +107,12 @@ static void PRINTF_LIKE(2, 0) append(json_t **list, const char *format, va_list 
     json_array_append_new(*list, json_string(text));
 }
 
+void check_failed_by(struct check_result *result, int64_t ns)
+{
+    if (ns != 0 && (result->failed_ns == 0 || ns < result->failed_ns))
+        result->failed_ns = ns;
+}
+
 void check_unjudged(struct check_result *result, const char *format, ...)
 {
     va_list args;

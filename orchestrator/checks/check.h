@@ -26,6 +26,8 @@ struct check_result {
     json_t *details;         /* object, only for result.json; nothing else reads it */
     json_t *unjudged;        /* array of strings: what it could not evaluate */
     json_t *warnings;        /* array of strings; also in the details */
+    const char *omitted;     /* what a pass has left out of its own subject, or NULL */
+    int64_t failed_ns;       /* by then its failure was certain; 0: only at the end of the run */
     bool leads;              /* a failure that explains those of other checks */
     bool always_counts;      /* it counts even if the scenario omits the check */
     bool follows;            /* a failure that comes from a member that has not recovered */
@@ -82,6 +84,8 @@ void check_conclude(struct check_result *result, enum verdict verdict, const cha
 /* Fails with any failure, else is inconclusive with any doubt. `figures` end the text. */
 void check_conclude_from(struct check_result *result, const struct reasons *failures,
                          const struct reasons *doubts, const char *figures);
+/* A failure that was certain by that instant, on the client's clock, survives a later abort. */
+void check_failed_by(struct check_result *result, int64_t ns);
 void check_unjudged(struct check_result *result, const char *format, ...) PRINTF_LIKE(2, 3);
 /* Lists the databases that amcheck left out as not evaluated. Returns "; ..." for the text, or "".
  */

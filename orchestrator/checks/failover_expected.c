@@ -184,6 +184,8 @@ static void judge_unused_primary(struct failover *f, const struct incident *inci
 
 static void judge_unwanted_failover(struct failover *f, const struct incident *incident)
 {
+    size_t before = f->wrong.count;
+
     if (incident->fault != NULL &&
         step_expects(f->record, incident->fault->step).failover == FAILOVER_NO)
         reasons_add(&f->wrong, "an unexpected %s happened (%s %u to %u)",
@@ -195,6 +197,8 @@ static void judge_unwanted_failover(struct failover *f, const struct incident *i
         judge_spontaneous(f, incident);
     else if (!incident->gap.ended && !incident->gap.open) /* one that is open has a length */
         judge_unused_primary(f, incident);
+    if (f->wrong.count > before)
+        check_failed_by(f->result, incident->gap.end_ns);
 }
 
 /* False when a timeline began that may or may not have been a failover. */
@@ -257,6 +261,7 @@ static void judge_silent_restart(struct failover *f)
             strcmp(member->started, first->started) != 0) {
             reasons_add(&f->wrong, "the primary %s restarted under %s", member->node,
                         injections_first(f->faults)->fault);
+            check_failed_by(f->result, record_time(f->record, &member->head).value);
             return;
         }
     }
@@ -272,8 +277,12 @@ void failover_judge_crashes(struct failover *f, struct analysis *analysis)
     EACH (crash, crashes) {
         const struct injected *fault = crash_cause(analysis, crash);
 
-        if (fault != NULL && step_expects(f->record, fault->step).restart == RESTART_NO)
-            reasons_add(has_unknown_fault_by(f, crash->at_ns) ? &f->doubtful : &f->wrong,
-                        "the primary crashed under %s: %s", fault->fault, crash->text);
+        if (fault == NULL || step_expects(f->record, fault->step).restart != RESTART_NO)
+            continue;
+        bool certain = !has_unknown_fault_by(f, crash->at_ns);
+        reasons_add(certain ? &f->wrong : &f->doubtful, "the primary crashed under %s: %s",
+                    fault->fault, crash->text);
+        if (certain)
+            check_failed_by(f->result, crash->at_ns);
     }
 }

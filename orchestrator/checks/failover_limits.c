@@ -118,6 +118,14 @@ static const char *undecided_text(const struct failover *f, const struct gap *ga
                         reasons_busy_host(f->arena, stalled_ns));
 }
 
+/* Whatever a gap has lasted beyond its limit came after the failure was certain. */
+static void note_excess(const struct failover *f, const struct gap *gap, struct interval ns,
+                        int64_t limit_ns)
+{
+    if (limit_ns != 0 && interval_at_most(ns, (double) limit_ns) == LIMIT_EXCEEDED)
+        check_failed_by(f->result, gap->end_ns - ((int64_t) ns.low - limit_ns));
+}
+
 static bool must_continue(const struct failover *f, const struct injected *fault)
 {
     return fault != NULL && step_expects(f->record, fault->step).writes == WRITES_CONTINUE;
@@ -136,6 +144,8 @@ static void judge_continue(struct failover *f, const struct incident *incident)
 {
     const struct gap *gap = &incident->gap;
 
+    if (must_continue(f, incident->fault))
+        note_excess(f, gap, outage_interval(f->outage, gap), f->continue_max_ns);
     if (against_continue(f, incident) == LIMIT_EXCEEDED)
         reasons_add(&f->wrong, "writes should continue, but stopped for %.0f ms%s",
                     in_ms(failover_length_ns(incident)), cause_text(f, incident));
@@ -163,6 +173,7 @@ static void judge_bound(struct failover *f, const struct incident *incident)
     bool over = against_max(f, range) == LIMIT_EXCEEDED;
 
     note_judged(f, value_ns, range);
+    note_excess(f, &incident->gap, range, f->max_ns);
     if (over && incident == f->longest && value_ns == failover_length_ns(incident))
         reasons_add(&f->wrong, "the outage exceeds the limit%s", cause_text(f, incident));
     else if (over)
@@ -268,6 +279,7 @@ static bool judge_connection_limit(struct failover *f, const struct connection_g
 {
     enum limit_outcome outcome = interval_at_most(range, (double) limit_ns);
 
+    note_excess(f, &item->gap, range, limit_ns);
     if (outcome == LIMIT_EXCEEDED)
         reasons_add(&f->wrong, "%s, %s", connections_text(f, item), limit);
     else if (outcome == LIMIT_UNDECIDED)

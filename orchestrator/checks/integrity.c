@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "orchestrator/analysis/ledger/count_text.h"
 #include "orchestrator/checks/check.h"
 
 struct integrity {
@@ -18,6 +19,7 @@ struct integrity {
     int64_t examined, problems;
     size_t done;
     const char *extent; /* of amcheck, for the end of the text */
+    const char *unread; /* the tables that amcheck left out, or NULL */
 };
 
 static const char *extent_of(const struct event_integrity *amcheck, struct arena *arena,
@@ -43,6 +45,12 @@ static void note_gaps(struct integrity *all, const struct event_integrity *event
 {
     if (event->method == INTEGRITY_AMCHECK) {
         all->extent = extent_of(event, all->bad.arena, result);
+        if (event->own_tables)
+            all->unread = "all but Ordeal's own tables";
+        else if (event->unchecked_databases.count > 0)
+            all->unread = arena_printf(
+                all->bad.arena, "amcheck in %s",
+                count_text(all->bad.arena, event->unchecked_databases.count, "other database"));
     } else if (event->method != INTEGRITY_PAGES) {
         check_unjudged(result, "pages with a damaged header on %s, which Ordeal up to 1.1 skipped",
                        event->node);
@@ -147,6 +155,16 @@ static void conclude(struct integrity *all, struct check_result *result)
                        all->extent);
 }
 
+static const char *omissions_of(const struct integrity *all, struct values params)
+{
+    const char *unread = values_is_true(params, "amcheck") ? all->unread : "amcheck";
+
+    if (all->skipped.count == 0)
+        return unread;
+    return arena_printf(all->bad.arena, "%s%s%s", reasons_text(&all->skipped),
+                        unread != NULL ? "; " : "", unread != NULL ? unread : "");
+}
+
 static enum status evaluate(struct analysis *analysis, struct values params,
                             struct check_result *result, struct error *)
 {
@@ -179,6 +197,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     else
         check_unjudged(result, "lost or stale pages, which checksums cannot detect");
     conclude(&all, result);
+    result->omitted = omissions_of(&all, params);
     return STATUS_OK;
 }
 

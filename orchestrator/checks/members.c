@@ -15,11 +15,15 @@ static enum status evaluate(struct analysis *analysis, struct values, struct che
     const char *worked = NULL;
     int64_t count = 0;
 
-    RECORD_EACH (record, member_unfit, finding)
+    RECORD_EACH (record, member_unfit, finding) {
         reasons_add(&failures, "%s: %s", finding->node, finding->text);
+        check_failed_by(result, record_time(record, &finding->head).value);
+    }
     for (const char *const *node = database_nodes(record, arena); *node != NULL; node++) {
         const struct event_member_turn *turn = turn_of(record, *node);
 
+        if (turn != NULL && turn->outcome == TURN_FAILED)
+            check_failed_by(result, record_time(record, &turn->head).value);
         if (turn == NULL || turn->outcome == TURN_NOT_PROMOTED)
             check_unjudged(result, "%s was never the primary%s%s", *node, turn != NULL ? ": " : "",
                            turn != NULL ? turn->text : "");

@@ -37,6 +37,8 @@ static void add_spans(struct analysis *analysis, struct promised sources, int64_
                                  fails, period->from_ns, period->until_ns};
 
         ROOM_APPEND(result->figures->lane_spans, analysis->arena, span);
+        if (fails)
+            check_failed_by(result, period->from_ns);
     }
 }
 

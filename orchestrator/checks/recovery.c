@@ -151,6 +151,10 @@ static void judge_members(struct judging *judging, const struct event_recovered 
     enum limit_outcome outcome = interval_at_most(ns, (double) (judging->max_ms * NS_PER_MS));
 
     judging->late |= outcome == LIMIT_EXCEEDED;
+    if (outcome == LIMIT_EXCEEDED && !judging->warns)
+        check_failed_by(judging->result,
+                        record_time(judging->analysis->record, &recovered->head).value -
+                            ((int64_t) ns.low - judging->max_ms * NS_PER_MS));
     if (outcome == LIMIT_UNDECIDED && !judging->warns)
         reasons_add(&judging->doubtful, "too close to the limit of %.3f s to decide: %s",
                     (double) judging->max_ms / 1000, reasons_between(judging->arena, ns));
@@ -295,11 +299,14 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     result->bound = json_integer(max_ms);
     result->unit = "ms";
     result->evidence = "journal.ndjson";
-    RECORD_EACH (analysis->record, unit_started, event)
+    RECORD_EACH (analysis->record, unit_started, event) {
         reasons_add(&failures, "%s", event->text);
+        check_failed_by(result, record_time(analysis->record, &event->head).value);
+    }
     RECORD_EACH (analysis->record, step_healthy, wait)
         if (!wait->ok) {
             reasons_add(&failures, "step %s: %s", wait->step, wait->text);
+            check_failed_by(result, record_time(analysis->record, &wait->head).value);
             result->leads = true;
         }
     judge_user_loads(analysis->record, &failures, &doubts, result);
@@ -307,6 +314,10 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     judge_redundancy(analysis, &failures, &doubts, result);
     if (values_has(params, "allow-rebuild") && !values_is_true(params, "allow-rebuild"))
         refuse_rebuilds(analysis->record, &failures, result);
+    RECORD_EACH (analysis->record, recovery_timeout, event)
+        check_failed_by(result, record_time(analysis->record, &event->head).value);
+    if (failures.count > 0 && recovered != NULL)
+        check_failed_by(result, record_time(analysis->record, &recovered->head).value);
     if (failures.count > 0)
         check_conclude(result, VERDICT_FAIL, "%s%s%s%s", reasons_text(&failures),
                        timeout != NULL ? "; still not recovered: " : "",

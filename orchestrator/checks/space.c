@@ -98,6 +98,8 @@ static void conclude(const struct space *space, struct check_result *result)
     const struct volume *fullest = space->fullest;
     const char *unit = space->in_mib ? "MiB" : "%";
 
+    if (fullest != NULL)
+        check_failed_by(result, fullest->crossed_ns.value);
     if (fullest != NULL && fullest->free < space->margin)
         check_conclude(result, VERDICT_FAIL,
                        "only %.1f %s free on volume %s of %s, minimum %.0f %s; an alert at the "

@@ -26,8 +26,11 @@ static enum status evaluate(struct analysis *analysis, struct values, struct che
     struct sides sides = {.before_bad.arena = analysis->arena, .after_bad.arena = analysis->arena};
     size_t declared = analysis->record->scenario->steady_state.count;
 
-    RECORD_EACH (analysis->record, steady_state, event)
+    RECORD_EACH (analysis->record, steady_state, event) {
         take(event, &sides);
+        if (!event->ok)
+            check_failed_by(result, record_time(analysis->record, &event->head).value);
+    }
     result->value = json_integer((json_int_t) sides.after_bad.count);
     result->bound = json_integer(0);
     result->unit = "probes";

@@ -3,6 +3,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/description.h"
+#include "orchestrator/audit/objections.h"
 #include "orchestrator/audit/site.h"
 #include "orchestrator/certificate/render.h"
 #include "orchestrator/certificate/verification.h"
@@ -44,17 +45,14 @@ static void print_obstacle(const struct diagnosis *diagnosis)
     }
 }
 
-static struct texts errors_of(struct arena *arena, const struct audit_findings *findings)
+static struct texts errors_of(struct arena *arena, const struct diagnosis *diagnosis)
 {
+    const struct objections objections =
+        objections_of(arena, &diagnosis->findings, facts_asynchronous(diagnosis->facts));
     struct texts errors = {0};
 
-    EACH (finding, *findings) {
-        const char *text =
-            audit_is_cluster_error(finding) ? audit_joint_text(arena, findings, finding) : NULL;
-
-        if (text != NULL)
-            LIST_ADD(arena, errors, text);
-    }
+    EACH (objection, objections)
+        LIST_ADD(arena, errors, objection->text);
     return errors;
 }
 
@@ -79,7 +77,7 @@ static bool is_unchanged(struct arena *arena, const struct diagnosis *diagnosis,
                 changes.harmless);
     print_texts("not compared:", changes.omitted);
     print_texts("these facts of the cluster could NOT be read:", changes.unknown);
-    const struct texts errors = errors_of(arena, &diagnosis->findings);
+    const struct texts errors = errors_of(arena, diagnosis);
     if (changes.unknown.count > 0 && errors.count == 0)
         print_obstacle(diagnosis);
     print_texts("the cluster could NOT be certified now (see `ordeal doctor`):", errors);

@@ -2,6 +2,7 @@
 /* The result of an examination, and its JSON form. */
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "orchestrator/audit/objections.h"
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/doctor/doctor.h"
 
@@ -109,6 +110,18 @@ static json_t *finding_json(const struct audit_finding *finding)
                      rule->need != NULL ? rule->need->scenarios : NULL);
 }
 
+static json_t *objections_json(const struct diagnosis *diagnosis)
+{
+    const struct facts *facts = diagnosis->facts;
+    const struct objections objections =
+        objections_of(facts->arena, &diagnosis->findings, facts_asynchronous(facts));
+    json_t *list = json_array();
+
+    EACH (objection, objections)
+        json_array_append_new(list, json_lossy_string(objection->text));
+    return list;
+}
+
 json_t *diagnosis_json(const struct diagnosis *diagnosis)
 {
     const struct wal_times *times = wal_times_of(diagnosis->facts, (struct wal_measurements){0});
@@ -120,10 +133,11 @@ json_t *diagnosis_json(const struct diagnosis *diagnosis)
                               : finding->rule->severity == AUDIT_NOTE ? notes
                                                                       : findings,
                               finding_json(finding));
-    return json_pack(
-        "{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o?, s:o}", "schema", "ordeal/doctor-1",
-        "version", ordeal_version, "topology", diagnosis->facts->topology->name, "ok",
-        diagnosis_count(diagnosis).errors == 0, "findings", findings, "notes", notes, "not_checked",
-        not_checked, "archive_rpo_ms", rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "wal_times",
-        times != NULL ? JSON_FROM(wal_times, times) : NULL, "nodes", nodes_json(diagnosis));
+    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o?, s:o, s:o}", "schema",
+                     "ordeal/doctor-1", "version", ordeal_version, "topology",
+                     diagnosis->facts->topology->name, "ok", diagnosis_count(diagnosis).errors == 0,
+                     "findings", findings, "notes", notes, "not_checked", not_checked,
+                     "archive_rpo_ms", rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "wal_times",
+                     times != NULL ? JSON_FROM(wal_times, times) : NULL, "nodes",
+                     nodes_json(diagnosis), "not_certifiable", objections_json(diagnosis));
 }

@@ -8,6 +8,7 @@
 #include "lib/data/list.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/analysis/ledger/count_text.h"
+#include "orchestrator/audit/objections.h"
 #include "orchestrator/audit/wal_times.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/doctor/doctor.h"
@@ -339,6 +340,18 @@ static void put_wal_times(const struct page *page)
         put(page, arena_printf(page->arena, "%s: ", row->label), 2, row->text);
 }
 
+static void put_objections(const struct page *page)
+{
+    const struct objections objections = objections_of(page->arena, &page->diagnosis->findings,
+                                                       facts_asynchronous(page->diagnosis->facts));
+    struct groups line = {0};
+
+    EACH (objection, objections)
+        join(page->arena, &line, (struct group){.key = "", .text = ""}, objection->name);
+    if (line.count > 0 && page->topology->url == NULL)
+        put(page, "Cannot be certified: ", 2, list_of(page, line.items));
+}
+
 static void put_needs(const struct page *page)
 {
     struct groups line = {0};
@@ -412,6 +425,7 @@ void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buff
     (page.topology->url != NULL ? put_access : put_cluster)(&page);
     put_archive(&page);
     put_wal_times(&page);
+    put_objections(&page);
     put_needs(&page);
     if (verbose) {
         put_unchecked(&page);

@@ -19,55 +19,82 @@ static enum run_phase phase_at(const struct record *record, const struct event *
     enum run_phase found = PHASE_PREFLIGHT;
 
     RECORD_EACH (record, phase, phase)
-        if (phase->head.seq < event->seq)
+        if (phase->head.seq <= event->seq)
             found = phase->phase;
     return found;
 }
 
 /*
- * An interruption loses no data. It does cut an outage or a recovery short, and without an
- * orchestrator the built-in failover does not go on.
+ * The last event up to which an aborted run went as planned. `ordeal recover` records a death long
+ * after it. An error has no event, but the recovery follows it at once.
  */
-static bool survives_interruption(const struct check *check, const struct record *record,
-                                  const struct event *interruption)
+static const struct event *last_as_planned(const struct record *record)
 {
-    const struct event_run_interrupted *signal = EVENT_AS(interruption, run_interrupted);
-    enum run_phase phase = phase_at(record, interruption);
-    bool died = signal != NULL && signal->died;
+    const struct event *last = NULL;
 
-    return phase == PHASE_CHECKS ||
-           (phase == PHASE_RECOVERY && check->judges_expectations && !died);
+    RECORD_EVENTS (record, event) {
+        if (event->kind == EVENT_run_interrupted && EVENT_AS(event, run_interrupted)->died)
+            break;
+        if (event->kind == EVENT_phase && EVENT_AS(event, phase)->phase >= PHASE_RECOVERY &&
+            first_interruption(record) == NULL)
+            break;
+        last = event;
+        if (event == first_interruption(record) || event->kind == EVENT_stop_condition)
+            break;
+    }
+    return last;
 }
 
-static bool failure_stands(const struct check *check, const struct record *record)
+/* The cluster had recovered and the load had ended, so that only evidence was still to fetch. */
+static bool had_settled(const struct record *record, const struct event *by)
+{
+    const struct event_recovered *recovered = RECORD_LAST(record, recovered);
+    const struct event_load_end *load = RECORD_LAST(record, load_end);
+
+    return recovered != NULL && recovered->head.seq <= by->seq && load != NULL &&
+           load->head.seq <= by->seq;
+}
+
+/*
+ * An early end loses no data, and explains no failure that was certain before it. It does cut an
+ * outage or a recovery short, and without an orchestrator the built-in failover does not go on.
+ */
+static bool failure_stands(const struct result_check *slot, const struct record *record)
 {
     const struct event_run_end *end = RECORD_LAST(record, run_end);
-    const struct event *interruption = first_interruption(record);
 
-    if (check->guards_data || (end != NULL && end->outcome == OUTCOME_COMPLETED))
+    if (slot->check->guards_data || (end != NULL && end->outcome == OUTCOME_COMPLETED))
         return true;
-    return interruption != NULL && survives_interruption(check, record, interruption);
+    const struct event *last = last_as_planned(record);
+    if (last == NULL)
+        return false;
+    enum run_phase phase = phase_at(record, last);
+    struct opt_int until = record_time(record, last);
+    if (phase == PHASE_CHECKS || (phase == PHASE_RECOVERY && had_settled(record, last)))
+        return true;
+    if (phase == PHASE_RECOVERY && slot->check->judges_expectations &&
+        last == first_interruption(record))
+        return true;
+    return slot->result.failed_ns != 0 && until.known && slot->result.failed_ns <= until.value;
 }
 
 enum verdict result_check_verdict(const struct result *result, const struct result_check *slot)
 {
-    bool cut_short = result->verdict == RUN_ABORTED && slot->check->judges_expectations;
-
-    return cut_short && slot->result.verdict == VERDICT_FAIL ? VERDICT_INCONCLUSIVE
-                                                             : slot->result.verdict;
+    return result->verdict == RUN_ABORTED && slot->check->judges_expectations && slot->cut_short
+               ? VERDICT_INCONCLUSIVE
+               : slot->result.verdict;
 }
 
 /* A stop condition on anything but the writes says nothing of the cluster. */
 static const char *find_failure(const struct result *result)
 {
-    const struct record *record = result->analysis->record;
-    const struct event_stop_condition *stop = RECORD_FIRST(record, stop_condition);
+    const struct event_stop_condition *stop =
+        RECORD_FIRST(result->analysis->record, stop_condition);
 
     if (result->verdict == RUN_FAIL && result->deciding != NULL)
         return result->reason;
     EACH (slot, result->checks)
-        if (slot->counts && slot->result.verdict == VERDICT_FAIL &&
-            failure_stands(slot->check, record))
+        if (slot->counts && slot->result.verdict == VERDICT_FAIL && !slot->cut_short)
             return arena_printf(result->arena, "%s: %s", slot->check->name, slot->result.text);
     return stop != NULL && strncmp(stop->probe, "writes.", strlen("writes.")) == 0 ? stop->text
                                                                                    : NULL;
@@ -89,6 +116,8 @@ void result_find_ending(struct result *result)
     const struct event_run_end *end = RECORD_LAST(record, run_end);
     bool completed = end != NULL && end->outcome == OUTCOME_COMPLETED;
 
+    EACH (slot, result->checks)
+        slot->cut_short = slot->result.verdict == VERDICT_FAIL && !failure_stands(slot, record);
     result->ending = (struct result_ending){
         .recorded = record->complete,
         .unsupported = (end != NULL && end->unsupported) || lacks_step(result),

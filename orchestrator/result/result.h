@@ -31,7 +31,8 @@ enum run_verdict {
 
 struct result_check {
     const struct check *check;
-    bool counts; /* for the verdict; the others are evaluated for their figures */
+    bool counts;    /* for the verdict; the others are evaluated for their figures */
+    bool cut_short; /* it has failed, but the early end of the run may be the cause */
     struct check_result result;
 };
 

@@ -52,12 +52,14 @@ static void take_delay(struct comparison *c, int64_t acked_ns, int64_t delivered
 
     histogram_record(&c->delays_us, (uint64_t) ns / 1000);
     commits_plot(c->commits, c->chart, acked_ns, ns);
-    if ((double) ns > c->changes.delay_ns.low)
-        c->changes.delay_ns =
-            interval_max(c->changes.delay_ns,
-                         interval_of_time(ns - error_ns - earlier_lag_ns -
-                                              periods_within_ns(&c->stalls, acked_ns, delivered_ns),
-                                          ns + error_ns));
+    if ((double) ns <= c->changes.delay_ns.low)
+        return;
+    struct interval delay = interval_of_time(
+        ns - error_ns - earlier_lag_ns - periods_within_ns(&c->stalls, acked_ns, delivered_ns),
+        ns + error_ns);
+    if (delay.low > c->changes.delay_ns.low)
+        c->changes.delayed_ns = delivered_ns - (int64_t) delay.low;
+    c->changes.delay_ns = interval_max(c->changes.delay_ns, delay);
 }
 
 static void take_arrival(struct comparison *c, int64_t at_ns)

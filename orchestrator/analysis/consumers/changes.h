@@ -30,6 +30,7 @@ struct changes {
     struct periods outages;     /* of over a second without a new transaction */
     int64_t outage_ns;          /* the longest time without one */
     struct interval delay_ns;   /* the longest from acknowledgment to delivery, without the lag */
+    int64_t delayed_ns;         /* since when that delivery was certainly outstanding */
     int64_t delay_p99_ns;
 };
 

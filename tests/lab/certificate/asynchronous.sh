@@ -12,6 +12,7 @@ fails_under() { # PROMISE SED-SCRIPT
     sed -e "s/durability: [a-z-]*/durability: $1/" -e "${2-}" "$labs/$lab/topology.yaml" >"$work/topology.yaml"
     topology=$work/topology.yaml certificate=$(mktemp -d -p "$work")
     certify 1 --profile "$work/profile.yaml"
+    grep -q '^cannot pass .*replication is asynchronous' "$work/err" || fail "it did not say so at its start"
     echo "table: $1: $(unwrapped "$work/out" | head -c 200 | head -n 1)"
 }
 

@@ -34,7 +34,7 @@ static struct load {
     const struct model_node *writer; /* this and the next two: of the last commit */
     uint32_t timeline;
     json_int_t ack_ns, login_ns;
-    int beats, commits, user_transactions;
+    int beats, commits, refusals, user_transactions;
     bool complete;
     const char *user_load;
 } load;
@@ -223,6 +223,19 @@ static void commit(const struct sim_agent *agent, struct model_node *writer)
     load.login_ns = sim.no_logins ? load.login_ns : record.done_ns;
 }
 
+/* Only attempts that fail show for how long an outage has certainly lasted. */
+static void refuse_probe(const struct sim_agent *agent)
+{
+    append(load.ledger, LEDGER_OUTCOME,
+           (struct ledger_record){.class = LEDGER_UNSENT,
+                                  .phase = LEDGER_CONNECTING,
+                                  .flags = LEDGER_ENDPOINT_OLD,
+                                  .client = 2,
+                                  .seq = (uint64_t) ++load.refusals,
+                                  .scheduled_ns = sim_clock(agent) - NS_PER_MS,
+                                  .done_ns = sim_clock(agent)});
+}
+
 static void on_beat(void *argument)
 {
     struct sim_agent *agent = argument;
@@ -236,6 +249,8 @@ static void on_beat(void *argument)
         ++load.beats % (slowdown * COMMIT_BEATS) == 0 ? model_writer() : NULL;
     if (writer != NULL && sim.has_tables)
         commit(agent, writer);
+    if (sim.stalled && sim.no_logins)
+        refuse_probe(agent);
     model_flow();
     if (load.beats % STATUS_BEATS == 0)
         sim_notify(agent, "load.status",

@@ -110,28 +110,168 @@ START_TEST(no_promise_allows_a_loss)
 }
 END_TEST
 
-/* A failover of 1.8 s against a limit of 0.5 s. */
-static struct run_builder *slow(const char *phase, bool died)
+/* The events of the recovery and of the checks follow it. Takes `members`. */
+static void add_in_method(struct run_builder *run, int64_t at_ms, const char *name, json_t *members)
+{
+    size_t place = 0;
+
+    while (json_array_get(run->journal, place) != run_find(run, "load.end"))
+        place++;
+    run_event(run, at_ms, name, members);
+    json_array_insert(run->journal, place, run_find(run, name));
+    json_array_remove(run->journal, json_array_size(run->journal) - 1);
+}
+
+/* A failover of 1.8 s, which passes its limit of 0.5 s at 5.5 s. A death is noticed later. */
+static struct run_builder *slow(const char *phase, bool died, int64_t at_ms)
 {
     struct run_builder *run = run_standard(&(struct run_plan){0});
 
     run_param(run, "failover-time", "max", 500);
-    run_event_in_time(run, RUN_END_MS, "phase", json_pack("{s:s}", "phase", phase));
-    run_event_in_time(run, RUN_END_MS, "run.interrupted", json_pack("{s:b}", "died", died));
+    add_in_method(run, at_ms, "phase", json_pack("{s:s}", "phase", phase));
+    add_in_method(run, died ? RUN_END_MS : at_ms, "run.interrupted",
+                  json_pack("{s:b}", "died", died));
     run_end_with(run, "aborted", "interrupted");
     return run;
 }
 
 START_TEST(an_interruption_hides_no_failure_and_causes_none)
 {
-    struct run_builder *lossy = slow("method", true);
+    struct run_builder *lossy = slow("method", true, 5400);
 
-    ck_assert_int_eq(entry_of(slow("method", false)).state, ENTRY_UNFINISHED);
-    ck_assert_int_eq(entry_of(slow("recovery", true)).state, ENTRY_UNFINISHED);
-    ck_assert_int_eq(entry_of(slow("recovery", false)).state, ENTRY_FAILED);
-    ck_assert_int_eq(entry_of(slow("checks", true)).state, ENTRY_FAILED);
+    for (int died = 0; died < 2; died++) {
+        ck_assert_int_eq(entry_of(slow("method", died, 5400)).state, ENTRY_UNFINISHED);
+        ck_assert_int_eq(entry_of(slow("method", died, 6000)).state, ENTRY_FAILED);
+    }
+    ck_assert_int_eq(entry_of(slow("recovery", true, 5400)).state, ENTRY_UNFINISHED);
+    ck_assert_int_eq(entry_of(slow("recovery", false, 5400)).state, ENTRY_FAILED);
+    ck_assert_int_eq(entry_of(slow("checks", true, 5400)).state, ENTRY_FAILED);
     run_absent(lossy, NULL, 1, 100);
     ck_assert_int_eq(entry_of(lossy).state, ENTRY_FAILED);
+}
+END_TEST
+
+static enum entry_state slow_and_stopped_at(int64_t at_ms)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    run_param(run, "failover-time", "max", 500);
+    add_in_method(run, at_ms, "stop-condition",
+                  json_pack("{s:s, s:i, s:s}", "probe", "prometheus", "value", 0, "text", "stop"));
+    run_end_with(run, "aborted", "stop");
+    return entry_of(run).state;
+}
+
+/* The scenario's own limit is longer than the promise, and the fault's effect is in doubt. */
+static enum entry_state doubtful_under(int promised_ms)
+{
+    struct run_builder *run = with_fault("node.crash", (struct run_plan){0});
+    json_t *topology = json_object_get(run_find(run, "run.start"), "topology");
+
+    json_object_set_new(json_object_get(topology, "promise"), "failover_ms",
+                        json_integer(promised_ms));
+    json_object_set_new(json_object_get(run_find(run, "fault.injected"), "effect"), "state",
+                        json_string("partial"));
+    run_param(run, "failover-time", "max", 60000);
+    return entry_of(run).state;
+}
+
+START_TEST(retry_gets_no_run_that_has_measured_a_failure)
+{
+    ck_assert_int_eq(slow_and_stopped_at(5400), ENTRY_INCONCLUSIVE);
+    ck_assert_int_eq(slow_and_stopped_at(6000), ENTRY_FAILED);
+    ck_assert_int_eq(doubtful_under(5000), ENTRY_INCONCLUSIVE);
+    ck_assert_int_eq(doubtful_under(1000), ENTRY_FAILED);
+}
+END_TEST
+
+START_TEST(a_check_that_was_made_in_part_is_noted)
+{
+    struct run_builder *run = run_standard(&(struct run_plan){0});
+
+    ck_assert_pstr_eq(entry_of(run_standard(&(struct run_plan){0})).note, NULL);
+    json_object_set_new(run_find_where(run, "integrity", "method", "pages"), "omitted",
+                        json_pack("[s]", "all but their headers, since data_checksums is off"));
+    const struct entry entry = entry_of(run);
+    ck_assert_int_eq(entry.state, ENTRY_PASSED);
+    ck_assert_pstr_eq(entry.note,
+                      "integrity was checked only in part; not checked: checksums on n3");
+}
+END_TEST
+
+/* ---- parts ---- */
+
+/* The fault is on n1, the primary, whose zone has the first `in_zone` members. */
+static struct run_builder *on_role(const char *role, const char *fault, size_t in_zone)
+{
+    struct run_builder *run = with_fault(fault, (struct run_plan){0});
+    json_t *nodes =
+        json_object_get(json_object_get(run_find(run, "run.start"), "topology"), "nodes");
+
+    json_object_set_new(json_array_get(json_object_get(run_scenario(run), "method"), 0), "target",
+                        json_pack("{s:s}", "role", role));
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        json_object_set_new(json_array_get(nodes, i), "zone", json_string(i < in_zone ? "a" : "b"));
+    return run;
+}
+
+static uint64_t tested_by_kill_of(const char *process)
+{
+    struct run_builder *run = on_role("proxy", "process.kill", 1);
+
+    json_object_set_new(run_find(run, "fault.injected"), "params",
+                        json_pack("{s:s}", "process", process));
+    return entry_of(run).tested;
+}
+
+static uint64_t tested_by_flaps(const char *fault, bool again)
+{
+    struct run_builder *run = on_role("primary", fault, 1);
+    json_t *second = json_deep_copy(run_find(run, "fault.injected"));
+
+    json_object_set_new(json_array_get(json_object_get(run_scenario(run), "method"), 0), "flap",
+                        json_pack("{s:i, s:i, s:f}", "active", 100, "pause", 100, "vary", 0.0));
+    if (again)
+        add_in_method(run, RUN_FAULT_MS + 200, "fault.injected", second);
+    else
+        json_decref(second);
+    return entry_of(run).tested;
+}
+
+START_TEST(a_part_needs_its_failure_and_not_only_its_role)
+{
+    struct run_builder *slowed = on_role("plain-member", "cpu.burn", 1);
+
+    ck_assert_uint_eq(entry_of(on_role("plain-member", "node.isolate", 1)).tested, TESTS_ZONE);
+    ck_assert_uint_eq(entry_of(on_role("plain-member", "cpu.burn", 1)).tested, 0);
+    ck_assert_uint_eq(entry_of(on_role("plain-member", "node.isolate", 2)).tested, 0);
+    run_param(slowed, "failover-time", "max", 500);
+    ck_assert_int_eq(entry_of(slowed).state, ENTRY_FAILED);
+    ck_assert_uint_eq(tested_by_kill_of("haproxy"), TESTS_PROXY);
+    ck_assert_uint_eq(tested_by_kill_of("etcd"), 0);
+    ck_assert_uint_eq(tested_by_flaps("node.isolate", true), TESTS_FLAPPING);
+    ck_assert_uint_eq(tested_by_flaps("node.isolate", false), 0);
+    ck_assert_uint_eq(tested_by_flaps("cpu.burn", true), 0);
+}
+END_TEST
+
+START_TEST(a_part_has_the_verdict_of_its_own_checks)
+{
+    struct run_builder *lossy = with_fault("node.crash", (struct run_plan){0});
+    struct run_builder *unrestorable = with_fault("node.crash", (struct run_plan){0});
+
+    run_absent(lossy, NULL, 1, 100);
+    const uint64_t passed = parts_passed_by(run_result(arena, lossy));
+    ck_assert_uint_eq(passed & (TESTS_ARCHIVE | TESTS_NODE_LOSS), TESTS_ARCHIVE);
+    run_free(lossy);
+    run_param(unrestorable, "restore", "max", 60000);
+    run_event_in_time(unrestorable, RUN_END_MS, "restore",
+                      json_pack("{s:s, s:{s:s, s:s}}", "node", "c1", "error", "code", "failed",
+                                "message", "page checksum errors"));
+    const struct entry entry = entry_of(unrestorable);
+    ck_assert_int_eq(entry.state, ENTRY_FAILED);
+    ck_assert_uint_eq(entry.tested, TESTS_NODE_LOSS | TESTS_RESTORE);
+    ck_assert_uint_eq(entry.passed, TESTS_NODE_LOSS);
 }
 END_TEST
 
@@ -320,6 +460,43 @@ START_TEST(a_failure_outranks_all)
 }
 END_TEST
 
+static const char *part_verdict(const struct entries *entries, size_t part)
+{
+    const json_t *parts = json_object_get(json_own(arena, verdict_json(arena, entries)), "parts");
+
+    return json_text(json_array_get(parts, part), "verdict", "");
+}
+
+START_TEST(a_failed_run_can_pass_a_part)
+{
+    struct entries entries = complete();
+
+    entries.items[ARCHIVE].state = ENTRY_FAILED;
+    entries.items[ARCHIVE].reason = "lost commits";
+    ck_assert_str_eq(part_verdict(&entries, ARCHIVE), "fail");
+    entries.items[ARCHIVE].passed = entries.items[ARCHIVE].tested;
+    ck_assert_str_eq(part_verdict(&entries, ARCHIVE), "pass");
+    expect(&entries, "FAIL", "archive: lost commits");
+}
+END_TEST
+
+START_TEST(every_error_about_the_cluster_fails_it)
+{
+    struct entries entries = complete();
+
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++) {
+            struct audit_finding finding = {.rule = rule, .checked = true, .text = "the finding"};
+            bool fails = audit_is_cluster_error(&finding);
+
+            entries.findings = (struct audit_findings){1, &finding};
+            expect(&entries, fails ? "FAIL" : "PASS", fails ? "the finding" : "passed");
+            finding.checked = false;
+            expect(&entries, "PASS", "passed");
+        }
+}
+END_TEST
+
 START_TEST(nothing_run_is_no_pass)
 {
     struct entries entries = complete();
@@ -384,5 +561,8 @@ TEST_MAIN("certificate verdict", 120, setup, teardown, coverage_follows_from_the
           the_worst_moment_is_required_only_by_a_profile_that_has_it,
           some_parts_are_required_only_where_possible, an_archive_without_a_restore_is_untested,
           another_scenario_replaces_only_an_unsupported_one, a_failure_outranks_all,
+          retry_gets_no_run_that_has_measured_a_failure, a_check_that_was_made_in_part_is_noted,
+          a_part_needs_its_failure_and_not_only_its_role, a_part_has_the_verdict_of_its_own_checks,
+          a_failed_run_can_pass_a_part, every_error_about_the_cluster_fails_it,
           nothing_run_is_no_pass, changes_are_told_from_what_is_unknown,
           the_summary_has_no_control_characters)

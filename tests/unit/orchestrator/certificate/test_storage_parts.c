@@ -115,6 +115,29 @@ START_TEST(the_undo_does_not_pass_a_hung_drive)
 }
 END_TEST
 
+/* The hang ends with the reset, which Ordeal learns only from its undo at 9 s. */
+static void plant_reset(const char *fault, bool failover)
+{
+    plant(fault, failover, 9000);
+    set_in_step("until-failover", json_true());
+    run_event_in_time(run, 9000, "ha.fence",
+                      json_pack("{s:s, s:s, s:b, s:s}", "node", "n1", "path", "watchdog", "fenced",
+                                true, "text", "the watchdog has reset the host"));
+}
+
+START_TEST(a_reset_without_a_failover_passes_no_lost_drive)
+{
+    plant_reset("disk.freeze", true);
+    expect_entry(ENTRY_PASSED, TESTS_HUNG_DRIVE);
+    plant_reset("disk.shutdown", false);
+    expect_entry(ENTRY_PASSED, 0);
+    plant_reset("disk.freeze", false);
+    expect_entry(ENTRY_PASSED, 0);
+    run_param(run, "failover-time", "max", 1000);
+    expect_entry(ENTRY_FAILED, TESTS_HUNG_DRIVE);
+}
+END_TEST
+
 /* ---- flushes ---- */
 
 static void add_cut(const char *step, const char *node, int64_t at_ms)
@@ -180,5 +203,5 @@ END_TEST
 TEST_MAIN("storage parts", 120, setup, teardown, only_the_primarys_drive_counts,
           the_wal_volume_does_not_stand_for_the_data_volume,
           new_connections_may_return_after_the_undo, a_stall_is_long_and_says_whether_reads_stalled,
-          the_undo_does_not_pass_a_hung_drive,
+          the_undo_does_not_pass_a_hung_drive, a_reset_without_a_failover_passes_no_lost_drive,
           the_counters_confirm_only_a_cut_that_every_drive_has_seen)

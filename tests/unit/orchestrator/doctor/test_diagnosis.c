@@ -64,6 +64,18 @@ static size_t occurrences(bool verbose, const char *words)
     return count;
 }
 
+START_TEST(only_an_error_about_the_cluster_rules_out_a_certificate)
+{
+    add("open-fault", true, "n1", "a fault is open");
+    ck_assert_uint_eq(occurrences(false, "Cannot be certified"), 0);
+    add("write-cache", true, "n1", "no barriers");
+    ck_assert_uint_eq(occurrences(false, "Cannot be certified: write-cache\n"), 1);
+    OWNED_JSON json_t *json = diagnosis_json(diagnosis);
+    OWNED_JSON json_t *expected = json_pack("[s]", "n1: no barriers");
+    ck_assert(json_equal(json_object_get(json, "not_certifiable"), expected));
+}
+END_TEST
+
 START_TEST(a_shared_reason_is_given_once)
 {
     lacks(0, "memory.", "node n1 has no swap");
@@ -134,7 +146,7 @@ START_TEST(without_certificates_nothing_counts_as_working)
 }
 END_TEST
 
-TEST_MAIN("diagnosis", 20, setup, teardown, a_shared_reason_is_given_once,
-          notes_and_reasons_need_verbose, findings_are_grouped_and_counted_by_rule,
-          json_has_one_item_for_each_finding_and_fault,
+TEST_MAIN("diagnosis", 20, setup, teardown, only_an_error_about_the_cluster_rules_out_a_certificate,
+          a_shared_reason_is_given_once, notes_and_reasons_need_verbose,
+          findings_are_grouped_and_counted_by_rule, json_has_one_item_for_each_finding_and_fault,
           without_certificates_nothing_counts_as_working)
