@@ -369,10 +369,11 @@ static void judge_doors(struct access *access)
 
     if (!knows_admin && access->doubtful.count == 0)
         reasons_add(&access->doubtful, "no superuser logins were recorded");
-    if (!knows_admin || !find_time(access))
+    if (!find_time(access))
         return;
     find_failovers(access);
-    judge_waits(access, &access->admin);
+    if (knows_admin)
+        judge_waits(access, &access->admin);
     if (read_logins(access, replication) && replication->barred < replication->count)
         judge_waits(access, replication);
 }

@@ -15,6 +15,9 @@ struct evaluation {
     struct changes changes;
     struct check_result *result;
     struct reasons failures, doubts;
+    /* One of the two. If a guardian removed the slot, these findings may be Ordeal's doing. */
+    struct reasons *of_slot; /* the slot is gone, and the stream has stopped */
+    struct reasons *of_gaps; /* the stream went on later, from a slot that was created anew */
 };
 
 static json_t *set_json(const struct change_set *set)
@@ -54,7 +57,7 @@ static void evaluate_transactions(struct evaluation *e, bool ledgers_complete)
 {
     const struct changes *changes = &e->changes;
 
-    report_set(e, &e->failures, "gaps", &changes->gaps, "on the final primary but never delivered");
+    report_set(e, e->of_gaps, "gaps", &changes->gaps, "on the final primary but never delivered");
     report_set(e, e->start->allow_phantoms ? NULL : &e->failures, "phantoms", &changes->phantoms,
                "delivered but not on the final primary");
     report_set(e, &e->failures, "torn", &changes->torn, "delivered with missing or wrong rows");
@@ -80,15 +83,15 @@ static void evaluate_slot(struct evaluation *e)
                       "the failover lost the slot, as `slots: none` allows; %s not delivered",
                       missed);
     else if (changes->lost.node != NULL)
-        reasons_add(&e->failures, "the slot was missing or invalidated on %s%s", changes->lost.node,
+        reasons_add(e->of_slot, "the slot was missing or invalidated on %s%s", changes->lost.node,
                     error);
     else if (changes->stalled)
-        reasons_add(&e->failures, "the stream stalled, with %s not delivered%s", missed, error);
+        reasons_add(e->of_slot, "the stream stalled, with %s not delivered%s", missed, error);
     else if (!changes->caught_up)
         reasons_add(&e->doubts,
                     "the consumer ended before it had caught up with the final primary%s", error);
     RECORD_EACH (e->record, slot_unusable, copy) {
-        reasons_add(&e->failures, "the slot was not ready for another failover at step %s: %s",
+        reasons_add(e->of_slot, "the slot was not ready for another failover at step %s: %s",
                     copy->step, copy->text);
         check_failed_by(e->result, record_time(e->record, &copy->head).value);
     }
@@ -101,7 +104,7 @@ static void evaluate_delay(struct evaluation *e)
         interval_at_most(ns, (double) (e->start->delay_ms.value * NS_PER_MS));
 
     e->result->figures->promises[PROMISED_STREAM_DELAY] = (struct promise_figure){
-        .outcome = outcome == LIMIT_EXCEEDED ? OUTCOME_BROKEN
+        .outcome = outcome == LIMIT_EXCEEDED && e->of_gaps == &e->failures ? OUTCOME_BROKEN
                    : outcome == LIMIT_MET && e->doubts.count + e->failures.count == 0
                        ? OUTCOME_KEPT
                        : OUTCOME_DOUBTFUL,
@@ -110,7 +113,7 @@ static void evaluate_delay(struct evaluation *e)
     if (e->start->delay_ms.known && outcome == LIMIT_EXCEEDED)
         check_failed_by(e->result, e->changes.delayed_ns + e->start->delay_ms.value * NS_PER_MS);
     if (e->start->delay_ms.known && outcome != LIMIT_MET)
-        reasons_add(outcome == LIMIT_EXCEEDED ? &e->failures : &e->doubts,
+        reasons_add(outcome == LIMIT_EXCEEDED ? e->of_gaps : &e->doubts,
                     "a transaction was delivered %s%.3f s after its acknowledgment, limit %.3f s",
                     outcome == LIMIT_EXCEEDED ? "" : "up to ", ns.high / NS_PER_SECOND,
                     (double) e->start->delay_ms.value / 1000);
@@ -144,6 +147,20 @@ static const char *report_figures(struct evaluation *e)
         in_ms(changes->delay_p99_ns) / 1000, changes->delay_ns.high / NS_PER_SECOND);
 }
 
+/* Only an HA manager that keeps the slot creates it anew. */
+static void weigh_removal(struct evaluation *e)
+{
+    e->of_slot = e->of_gaps = &e->failures;
+    RECORD_EACH (e->record, slot_end, slot) {
+        if (slot->held)
+            continue;
+        reasons_add(&e->doubts, "%s", slot->text);
+        e->of_slot = &e->doubts;
+        if (strcmp(e->start->slots, "native") != 0 && strcmp(e->start->slots, "none") != 0)
+            e->of_gaps = &e->doubts;
+    }
+}
+
 static enum status evaluate(struct analysis *analysis, struct values, struct check_result *result,
                             struct error *err)
 {
@@ -156,12 +173,11 @@ static enum status evaluate(struct analysis *analysis, struct values, struct che
     result->evidence = "ledger/" CONSUMER_FILE;
     if (e.start == NULL)
         return error_set(err, STATUS_NOT_FOUND, "the run had no consumer of the change stream");
-    RECORD_EACH (e.record, slot_end, slot)
-        if (!slot->held) /* whatever the consumer missed may be Ordeal's doing */
-            return error_set(err, STATUS_FAILED, "%s", slot->text);
     e.changes = changes_of(analysis, e.start->lag_ms * NS_PER_MS);
     e.doubts = commits_of(analysis)->problems;
-    evaluate_transactions(&e, e.doubts.count == 0);
+    bool ledgers_complete = e.doubts.count == 0;
+    weigh_removal(&e);
+    evaluate_transactions(&e, ledgers_complete);
     if (e.changes.problem != NULL || e.changes.delivered == 0)
         reasons_add(&e.doubts, "%s",
                     e.changes.problem != NULL ? e.changes.problem : "nothing was delivered");

@@ -78,7 +78,7 @@ static void check_standby(struct replication *all, const char *node, struct chec
                     node);
     else if (!standby->streaming)
         reasons_add(&all->bad, "the WAL receiver of %s is not streaming", node);
-    else if (standby->timeline != all->timeline)
+    else if (all->timeline != 0 && standby->timeline != all->timeline)
         reasons_add(&all->bad, "%s follows timeline %" PRId64 ", but the primary is on timeline %u",
                     node, standby->timeline, all->timeline);
     else if (!lsn.known)
@@ -369,7 +369,7 @@ static enum status evaluate(struct analysis *analysis, struct values, struct che
     struct replication all = {.record = record,
                               .arena = analysis->arena,
                               .event = RECORD_LAST(record, replication),
-                              .timeline = analysis->history.timeline,
+                              .timeline = analysis->history.known ? analysis->history.timeline : 0,
                               .synchronous =
                                   tokens_promises_standby(record->topology->promise.durability),
                               .bad.arena = analysis->arena,
@@ -377,12 +377,14 @@ static enum status evaluate(struct analysis *analysis, struct values, struct che
 
     result->unit = "standbys";
     result->evidence = "journal.ndjson";
-    if (all.event == NULL || !analysis->history.known || nodes[0] == NULL) {
+    if (all.event == NULL || nodes[0] == NULL) {
         check_conclude(result, VERDICT_INCONCLUSIVE,
                        "the state of replication after recovery was not recorded");
         return STATUS_OK;
     }
     all.primary = all.event->primary;
+    if (!analysis->history.known)
+        reasons_add(&all.doubtful, "the timeline of the final primary was not recorded");
     check_state(&all, nodes, result);
     const struct tokens *tokens = tokens_of(analysis);
     EACH (timeline, tokens->timelines)

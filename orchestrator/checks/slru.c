@@ -24,7 +24,7 @@ struct slru {
     struct opt_real before, after;
     double most;         /* between two samples */
     bool counted;        /* the server has counted any access to these caches */
-    const char *problem; /* why the rates are unknown, or NULL */
+    const char *problem; /* why a rate is unknown, or NULL */
 };
 
 static struct opt_int reads_of(const struct sample_slru *slru, bool *counted)
@@ -80,9 +80,9 @@ static struct opt_real read_rate(struct slru *slru, const char *node, int64_t fr
             slru->most = rate.value;
         last = (struct span){at.ns, at.ns, reads.value, reads.value};
     }
-    if (at.damaged)
+    if (at.damaged && slru->problem == NULL)
         slru->problem = at.problem;
-    return rate_of(&all);
+    return at.damaged ? (struct opt_real){0} : rate_of(&all);
 }
 
 static void read_node(struct slru *slru, const struct windows *windows, const char *node)
@@ -104,7 +104,9 @@ static struct slru find_rates(struct analysis *analysis)
     struct slru slru = {.analysis = analysis,
                         .problem = windows_find(analysis->record, SETTLED_MS, &windows)};
 
-    for (; slru.problem == NULL && *nodes != NULL; nodes++)
+    if (slru.problem != NULL)
+        return slru;
+    for (; *nodes != NULL; nodes++)
         read_node(&slru, &windows, *nodes);
     if (slru.problem == NULL && (!slru.before.known || !slru.after.known))
         slru.problem =
@@ -118,10 +120,11 @@ static enum status evaluate(struct analysis *analysis, struct values params,
 {
     struct slru slru = find_rates(analysis);
     double limit = slru.before.value + values_real(params, "excess").value;
+    bool exceeded = slru.before.known && slru.after.known && slru.after.value > limit;
 
     result->unit = "reads/s";
     result->evidence = "samples/";
-    if (slru.problem != NULL) {
+    if (slru.problem != NULL && !exceeded) {
         check_conclude(result, VERDICT_INCONCLUSIVE, "%s", slru.problem);
         return STATUS_OK;
     }
@@ -133,7 +136,7 @@ static enum status evaluate(struct analysis *analysis, struct values params,
     result->bound = json_real(limit);
     check_detail(result, "most", json_real(slru.most));
     check_conclude(
-        result, slru.after.value <= limit ? VERDICT_PASS : VERDICT_FAIL,
+        result, exceeded ? VERDICT_FAIL : VERDICT_PASS,
         "%.0f MultiXact and subtransaction blocks read per second at the end, limit %.0f "
         "(baseline %.0f, peak %.0f)",
         slru.after.value, limit, slru.before.value, slru.most);

@@ -29,6 +29,7 @@ struct horizon {
     struct sample_holder holder; /* kind NULL: nothing holds back vacuum */
     struct opt_int multixacts;
     bool autovacuum;
+    const char *damage; /* of any node's samples, which rules out a pass; or NULL */
 };
 
 static bool follows(const char *kind)
@@ -102,8 +103,8 @@ static const char *find_horizon(struct analysis *analysis, struct horizon *horiz
         while (samples_next(&at))
             take_sample(horizon, *nodes, at.ns, &at.postgres->views);
         if (at.damaged)
-            return at.problem;
-        if (at.problem != NULL && at.stream != NULL)
+            horizon->damage = at.problem;
+        else if (at.problem != NULL && at.stream != NULL)
             check_unjudged(result, "%s: %s", *nodes, at.problem);
     }
     if (horizon->node == NULL)
@@ -127,14 +128,14 @@ static void conclude(const struct horizon *horizon, struct check_result *result)
                                                         (double) holder->ms.value / 1e3)
                                          : "";
 
-    if (horizon->next <= horizon->next_then)
+    if (horizon->next <= horizon->next_then && horizon->autovacuum)
         check_conclude(result, VERDICT_INCONCLUSIVE, "no transaction began after the faults");
     else if (held > 0 && horizon->autovacuum && may_yet_follow(horizon))
         check_conclude(result, VERDICT_INCONCLUSIVE,
                        "%s %s on %s holds back vacuum, which is normal shortly after the faults; "
                        "use `settle: %ds` to get a verdict",
                        holder->kind, holder->name, horizon->node, FOLLOWS_MS / 1000);
-    else if (held > 0)
+    else if (held > 0 && horizon->next > horizon->next_then)
         check_conclude(result, VERDICT_FAIL,
                        "%s %s on %s has held back vacuum%s: xmin age %" PRId64
                        ", including %" PRId64 " transactions from before the faults ended",
@@ -157,13 +158,16 @@ static enum status evaluate(struct analysis *analysis, struct values, struct che
     result->unit = "transactions";
     result->evidence = "samples/";
     if (problem != NULL) {
-        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", problem);
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s",
+                       horizon.damage != NULL ? horizon.damage : problem);
         return STATUS_OK;
     }
     result->value = json_integer(horizon.holder.age);
     check_detail(result, "multixacts",
                  horizon.multixacts.known ? json_integer(horizon.multixacts.value) : json_null());
     conclude(&horizon, result);
+    if (horizon.damage != NULL && result->verdict != VERDICT_FAIL)
+        check_conclude(result, VERDICT_INCONCLUSIVE, "%s", horizon.damage);
     return STATUS_OK;
 }
 

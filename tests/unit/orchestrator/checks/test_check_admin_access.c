@@ -225,6 +225,16 @@ START_TEST(a_replication_user_is_shut_out)
 }
 END_TEST
 
+START_TEST(missing_logins_of_the_superuser_hide_no_failure)
+{
+    begin(&(struct run_plan){.no_failover = true});
+    replicate(0, 5000, NULL, false);
+    replicate(5000, 7000, "53300", false);
+    replicate(7000, 10500, NULL, false);
+    expect(VERDICT_FAIL, "the replication user could not log in for 2.008 s");
+}
+END_TEST
+
 /* That was so before anybody did anything. */
 START_TEST(a_replication_user_who_may_not_come_from_there)
 {
@@ -290,4 +300,4 @@ TEST_MAIN("check admin-access", 30, NULL, NULL, always_in, nobody_to_replicate,
           the_new_primary_lets_nobody_in, nobody_tried, nobody_tried_at_the_end, nobody_ever_tried,
           a_pause_after_a_rejection_is_no_wait, a_login_without_an_outcome_did_not_succeed,
           a_run_that_was_cut_off_can_only_fail, a_missing_ledger_may_hide_a_failover,
-          a_pause_within_the_limit_passes)
+          a_pause_within_the_limit_passes, missing_logins_of_the_superuser_hide_no_failure)

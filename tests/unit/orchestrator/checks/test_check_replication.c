@@ -115,6 +115,19 @@ START_TEST(a_receiver_that_does_not_stream)
 }
 END_TEST
 
+START_TEST(an_unknown_timeline_hides_no_failure)
+{
+    for (int streaming = 0; streaming < 2; streaming++) {
+        struct run_builder *run = standard();
+
+        run_drop(run, "timeline");
+        json_object_set_new(standby(run, "n3"), "streaming", json_boolean(streaming));
+        expect(run, streaming ? VERDICT_INCONCLUSIVE : VERDICT_FAIL,
+               streaming ? "not recorded" : "n3 is not streaming");
+    }
+}
+END_TEST
+
 START_TEST(the_wrong_timeline)
 {
     struct run_builder *run = standard();
@@ -463,8 +476,9 @@ TEST_MAIN("check replication", 30, NULL, NULL, no_standby_is_no_pass, whole,
           a_commit_that_did_not_wait, no_commit_was_watched, an_inactive_slot,
           a_slot_of_somebody_else, a_slot_that_was_there_before_is_a_warning,
           a_delayed_standby_must_stream_once_it_has_replayed_its_wal, no_promise_of_a_quorum,
-          not_recorded, another_node_was_watched, positions_beyond_four_gibibytes,
-          patroni_keeps_member_slots_on_standbys, patroni_without_slots,
-          patroni_forms_of_the_sync_set, no_loss_needs_a_synchronous_standby_in_the_end,
-          the_position_of_the_primary_is_unknown, permanent_slots_and_their_copies_may_be_idle,
+          an_unknown_timeline_hides_no_failure, not_recorded, another_node_was_watched,
+          positions_beyond_four_gibibytes, patroni_keeps_member_slots_on_standbys,
+          patroni_without_slots, patroni_forms_of_the_sync_set,
+          no_loss_needs_a_synchronous_standby_in_the_end, the_position_of_the_primary_is_unknown,
+          permanent_slots_and_their_copies_may_be_idle,
           the_primarys_slot_for_a_cascading_member_is_idle)

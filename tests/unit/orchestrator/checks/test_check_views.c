@@ -207,6 +207,33 @@ START_TEST(a_damaged_view_proves_nothing_of_vacuum)
 }
 END_TEST
 
+START_TEST(damage_on_another_node_hides_no_reads)
+{
+    views((struct run_views){.reads_per_second = 500, .reads_until_ms = END_MS});
+    run_sample(run, "n3", "postgres", END_MS, "\"views\":{}");
+    expect("slru", excess(10), VERDICT_FAIL, "500 MultiXact");
+    setup();
+    views((struct run_views){0});
+    run_sample(run, "n3", "postgres", END_MS, "\"views\":{}");
+    expect("slru", excess(10), VERDICT_INCONCLUSIVE, "samples/n3-postgres.ndjson line 1");
+}
+END_TEST
+
+START_TEST(damage_on_another_node_hides_no_holder)
+{
+    views((struct run_views){.holder = "forgotten", .held_from_ms = 1000});
+    run_sample(run, "n3", "postgres", END_MS, "\"views\":{}");
+    expect("vacuum", json_object(), VERDICT_FAIL, "forgotten on n1 has held back vacuum");
+}
+END_TEST
+
+START_TEST(an_idle_server_needs_autovacuum_too)
+{
+    views((struct run_views){.idle = true, .autovacuum_off = true});
+    expect("vacuum", json_object(), VERDICT_FAIL, "autovacuum is off on n1");
+}
+END_TEST
+
 /* What held back vacuum at 10 s may be gone by the end of the load, or have come since. */
 START_TEST(samples_that_end_early_prove_nothing_of_vacuum)
 {
@@ -299,4 +326,6 @@ TEST_MAIN("checks by views", 20, setup, NULL, reads_that_ended_are_fine, reads_t
           a_damaged_view_proves_nothing_of_slru, a_damaged_view_proves_nothing_of_vacuum,
           samples_that_end_early_prove_nothing_of_vacuum, a_damaged_volume_is_not_full,
           a_volume_without_a_size_is_not_full, reads_without_a_baseline_prove_nothing,
-          caches_that_count_nothing_do_not_pass, a_reset_of_the_counters_hides_no_reads)
+          damage_on_another_node_hides_no_reads, damage_on_another_node_hides_no_holder,
+          an_idle_server_needs_autovacuum_too, caches_that_count_nothing_do_not_pass,
+          a_reset_of_the_counters_hides_no_reads)
