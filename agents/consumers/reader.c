@@ -8,12 +8,16 @@
 
 #define UNDEFINED_TABLE "42P01"
 
+enum { OUTAGE_WAIT_MS = 30000 };
+
 struct reader {
     struct consumer *consumer;
     struct pg_target target;
     const char *query;
     PGconn *connection;
     struct ledger_record record; /* of the attempt in progress */
+    int owed;                    /* answers that it still needs to end an outage of the endpoint */
+    int64_t deadline_ns;         /* for those, once it is told to stop */
 };
 
 /* A standby that is far behind may have the table of an earlier run. */
@@ -70,6 +74,19 @@ static enum status read_once(struct reader *reader, struct error *err)
     return STATUS_OK;
 }
 
+/* A proxy needs some time to use a member that has just recovered. */
+static bool goes_on(struct reader *reader)
+{
+    const struct consumer_status *status = reader->consumer->status;
+
+    if (status->order == CONSUMER_RUN)
+        return true;
+    if (reader->deadline_ns == 0)
+        reader->deadline_ns = deadline_in_ms(OUTAGE_WAIT_MS);
+    return status->order == CONSUMER_CATCH_UP && status->working && reader->owed > 0 &&
+           !deadline_passed(reader->deadline_ns);
+}
+
 enum status reader_run(struct consumer *consumer, struct error *err)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -81,15 +98,21 @@ enum status reader_run(struct consumer *consumer, struct error *err)
                             .query = query_of(arena, consumer->session),
                             .record.kind = LEDGER_READ};
 
-    if (peer != NULL && spec->port == reader.target.port)
+    bool direct = peer != NULL && spec->port == reader.target.port;
+    if (direct)
         reader.record.node = consumer_file_node(consumer, address);
     reader.target.port = (int) spec->port;
     reader.target.application = "ordeal-reader";
     reader.target.pooled = true;
-    while (consumer->status->order == CONSUMER_RUN) {
+    while (goes_on(&reader)) {
         struct error error = {0};
         enum status status = read_once(&reader, &error);
 
+        if (!direct && (status != STATUS_OK ||
+                        clock_boot_ns() - reader.record.sent_ns >= READ_SLOW_MS * NS_PER_MS))
+            reader.owed = READ_STEADY;
+        if (status == STATUS_OK && reader.owed > 0)
+            reader.owed--;
         if (status != STATUS_OK)
             consumer_file_add_error(consumer, reader.record, &error);
         if (status != STATUS_OK || spec->reconnects) {

@@ -29,16 +29,13 @@ static struct client *choose(const struct fresh *fresh)
     return oldest;
 }
 
-static void tick(void *argument)
+static void tick(struct fresh *fresh)
 {
-    struct fresh *fresh = argument;
     struct worker *worker = fresh->clients->worker;
     uint64_t missed = 0;
-
-    if (worker->stopping)
-        return;
     int64_t scheduled_ns = schedule_take_newest(&fresh->schedule, clock_boot_ns(), &missed);
     struct client *client = choose(fresh);
+
     if (is_busy(client))
         client_give_up(client);
     if (client->has_start) /* it waits for tokens */
@@ -47,15 +44,39 @@ static void tick(void *argument)
         client_attempt(client, scheduled_ns);
     client_missed(client, missed);
     bool extra = worker->plan->has_address && ++fresh->ticks % EXTRA_AFTER_TICKS == 0;
-    timer_arm(&worker->timers, &fresh->timer,
-              fresh->schedule.next_ns - (extra ? fresh->schedule.interval_ns / 2 : 0));
+    fresh->due_ns = fresh->schedule.next_ns - (extra ? fresh->schedule.interval_ns / 2 : 0);
+}
+
+static bool is_idle(const struct fresh *fresh)
+{
+    for (size_t i = 0; i < fresh->count; i++)
+        if (is_busy(&fresh->clients[i]))
+            return false;
+    return true;
+}
+
+static void on_timer(void *argument)
+{
+    struct fresh *fresh = argument;
+    struct worker *worker = fresh->clients->worker;
+    int64_t now_ns = clock_boot_ns(), pace_ns = atomic_load(&worker->shared->pace_ns);
+
+    if (worker->stopping)
+        return;
+    if (now_ns >= fresh->due_ns)
+        tick(fresh);
+    else if (is_idle(fresh))
+        client_attempt(&fresh->clients[0], now_ns);
+    bool fits = pace_ns > 0 && now_ns + pace_ns * 3 / 2 <= fresh->due_ns;
+    timer_arm(&worker->timers, &fresh->timer, fits ? now_ns + pace_ns : fresh->due_ns);
 }
 
 void fresh_start(struct fresh *fresh, struct client *clients, int64_t begin_ns)
 {
     *fresh = (struct fresh){.clients = clients,
                             .count = clients->group->clients,
-                            .timer = {.call = tick, .argument = fresh}};
+                            .due_ns = begin_ns,
+                            .timer = {.call = on_timer, .argument = fresh}};
     schedule_init(&fresh->schedule, begin_ns, clients->group->rate, 1, 0);
     timer_arm(&clients->worker->timers, &fresh->timer, begin_ns);
 }

@@ -12,6 +12,9 @@
  *
  * Beside another client with a fixed rate, a round-robin proxy might send every attempt to the same
  * server. An extra attempt now and then shifts the rotation.
+ *
+ * At the end of a run, load.pace adds attempts between the ticks. Such an attempt is made only
+ * while no other is in progress, so these take at most one more connection slot.
  */
 #ifndef ORDEAL_AGENTS_LOAD_FRESH_H
 #define ORDEAL_AGENTS_LOAD_FRESH_H
@@ -24,6 +27,7 @@ struct client;
 struct fresh {
     struct client *clients; /* NULL: this worker has no such probe */
     size_t count, ticks;
+    int64_t due_ns; /* of the next tick */
     struct schedule schedule;
     struct timer timer;
 };

@@ -527,6 +527,11 @@ void load_yield(struct load *load)
     poke(load);
 }
 
+void load_pace(struct load *load, int64_t interval_ms)
+{
+    atomic_store(&load->shared->pace_ns, interval_ms * NS_PER_MS);
+}
+
 static void order_stop(struct load *load, int64_t drain_ms)
 {
     atomic_store(&load->shared->stop_ns, deadline_in_ms(drain_ms));

@@ -40,5 +40,7 @@ json_t *load_ended(const struct load *load, const char *spool, const char *clien
 void load_watch_route(void (*call)(const char *node));
 /* See agents/load/pool.h. */
 void load_yield(struct load *load);
+/* See agents/load/fresh.h. */
+void load_pace(struct load *load, int64_t interval_ms);
 
 #endif

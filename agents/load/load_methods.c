@@ -244,6 +244,16 @@ static enum status yield(const struct method_call *, json_t **ret_result, struct
     return STATUS_OK;
 }
 
+static enum status pace(const struct method_call *call, json_t **ret_result, struct error *)
+{
+    const struct load_pace_request *request = call->request;
+
+    if (current != NULL)
+        load_pace(current, request->interval_ms);
+    *ret_result = json_object();
+    return STATUS_OK;
+}
+
 /* --- load.proxy ------------------------------------------------------------------------------- */
 
 enum { LOGIN_MS = 2000, LOGIN_FACTOR = 4, OPENING_MS = 30000 };
@@ -286,5 +296,6 @@ const struct method load_methods[] = {
     {.name = "load.pool", .timeout_ms = 10000, .call = find_pool},
     {.name = "load.proxy", .timeout_ms = 60000, .call = find_proxy_limit},
     {.name = "load.yield", .call = yield},
+    {.name = "load.pace", .call = pace},
     {0},
 };

@@ -49,6 +49,7 @@ struct load_shared {
     _Atomic int32_t route;     /* written by the agent: node index or LOAD_ROUTE_CLOSED */
     _Atomic int64_t routed_ns; /* and just before that: the route before it held until then */
     _Atomic int64_t stop_ns;   /* 0: run; else what is in flight may go on until then */
+    _Atomic int64_t pace_ns;   /* of load.pace */
     /* written by any direct connection: identity of each node's server (lib/data/ledger_server.h)
      */
     _Atomic uint64_t servers[LEDGER_NODES_MAX];

@@ -35,6 +35,8 @@ enum {
 
 enum { READ_CLIENTS = 4 }; /* a reader asks about the workload's first clients */
 enum { READ_INTERVAL_MS = 100, READ_NEW_INTERVAL_MS = 500 };
+/* A reader's outage begins with a failure or a slow answer, and ends with a row of answers. */
+enum { READ_SLOW_MS = 1000, READ_STEADY = 5 };
 
 /* START_REPLICATION's errors for a slot that does not exist, and for an invalidated one. */
 static inline bool consumer_slot_is_lost(const char *sqlstate)

@@ -2,6 +2,7 @@
 #include "orchestrator/checks/against_promise.h"
 
 #include <math.h>
+#include <string.h>
 
 #include "lib/base/clock.h"
 #include "lib/base/utf8.h"
@@ -38,18 +39,14 @@ static void find(struct promise_findings *findings, enum promise_kind kind,
     figure->outcome = outcome > figure->outcome ? outcome : figure->outcome;
 }
 
-/* NULL if there is nothing to compare with the promise. */
-static const struct service_return *measured(struct analysis *analysis,
-                                             struct promise_findings *findings)
+/* A run that injected none of its faults was not as planned. Under `watch`, the user injects them.
+ */
+static bool is_promised(const struct analysis *analysis)
 {
-    if (analysis->record->topology->promise.service == NULL || analysis->faults.count == 0)
-        return NULL;
-    const struct service_return *found = service_return_of(analysis);
-    if (found->unknown == NULL)
-        return found;
-    find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL, "promise.service was not measured: %s",
-         found->unknown);
-    return NULL;
+    return analysis->record->topology->promise.service != NULL &&
+           (analysis->faults.count > 0 ||
+            !(scenario_plans_faults(analysis->record) ||
+              strcmp(analysis->record->scenario->name, "watch") == 0));
 }
 
 /* One part of the promise. The two texts say how far it was met. */
@@ -65,11 +62,40 @@ static bool is_long_enough(struct period period, double within_ms)
     return in_ms(period.until_ns - period.from_ns) >= within_ms + SERVICE_WINDOW_MS;
 }
 
+/* No fault is to blame if the service was mostly poor before it. */
+static bool was_poor_before(const struct service_return *found, struct poor_time before,
+                            double within_ms, bool missed_after)
+{
+    if (before.state == SERVICE_NOT_BACK && !before.was_normal &&
+        (missed_after || is_long_enough(found->before, within_ms)))
+        return true;
+    return missed_after && before.ns > before.normal_ns;
+}
+
+/* That the service is normal says nothing about its return, so it keeps no promise. */
+static void judge_without_fault(struct analysis *analysis, struct promised part, double within_ms,
+                                struct promise_findings *findings)
+{
+    const struct poor_time time = part.before;
+
+    if (time.was_normal && in_ms(time.ns) <= within_ms)
+        find(findings, PROMISED_SERVICE, OUTCOME_NONE, "%s was met without a fault", part.what);
+    else if (time.ns > 0)
+        find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL, "%s was not seen without a fault%s",
+             part.what, reasons_busy_host(analysis->arena, time.ns - time.least_ns));
+    else
+        check_unjudged(findings->result, "%s: the run was too short", part.what);
+    if (time.was_normal && time.least_ns > 0)
+        check_warning(findings->result, "%s was missed for %.1f s without any fault", part.what,
+                      in_ms(time.ns) / 1000);
+}
+
 static void judge_return(struct analysis *analysis, struct promised part,
                          struct promise_findings *findings)
 {
     const struct service_return *found = service_return_of(analysis);
-    const struct poor_time time = part.after;
+    bool faultless = analysis->faults.count == 0;
+    const struct poor_time time = faultless ? part.before : part.after;
     double within_ms = (double) analysis->record->topology->promise.service->within_ms;
     const char *busy = reasons_busy_host(analysis->arena, time.ns - time.least_ns);
     bool missed =
@@ -77,11 +103,17 @@ static void judge_return(struct analysis *analysis, struct promised part,
                                              is_long_enough(found->last, within_ms));
     bool waited = is_long_enough(found->before, within_ms);
 
-    put_numbers(findings->result, "ms", in_ms(time.ns), within_ms,
-                in_ms(time.error_ns + time.ns - time.least_ns));
-    if (part.before.state == SERVICE_NOT_BACK && !part.before.was_normal && (missed || waited))
-        find(findings, PROMISED_SERVICE, OUTCOME_BROKEN, "%s was missed before any fault: %s",
-             part.what, part.at_start);
+    if (found->unknown == NULL)
+        put_numbers(findings->result, "ms", in_ms(time.ns), within_ms,
+                    in_ms(time.error_ns + time.ns - time.least_ns));
+    if (was_poor_before(found, part.before, within_ms, missed) || (faultless && missed))
+        find(findings, PROMISED_SERVICE, OUTCOME_BROKEN, "%s was missed %s any fault: %s",
+             part.what, faultless ? "without" : "before", part.at_start);
+    else if (found->unknown != NULL)
+        find(findings, PROMISED_SERVICE, OUTCOME_DOUBTFUL, "promise.service was not measured: %s",
+             found->unknown);
+    else if (faultless)
+        judge_without_fault(analysis, part, within_ms, findings);
     else if (missed && time.state != SERVICE_BACK)
         find(findings, PROMISED_SERVICE, OUTCOME_BROKEN,
              "%s did not return within the promised %g s: %s", part.what, within_ms / 1000,
@@ -172,16 +204,16 @@ void against_promised_rates(struct analysis *analysis, struct promise_findings *
     EACH (fault, analysis->faults)
         if (promise->logins_per_second.known)
             judge_logins(analysis, fault, promise->logins_per_second.value, findings);
-    const struct service_return *found = measured(analysis, findings);
-    if (found == NULL)
+    if (!is_promised(analysis))
         return;
+    const struct service_return *found = service_return_of(analysis);
     judge_return(analysis,
                  (struct promised){arena_printf(analysis->arena, "%g%% of the commit rate",
                                                 promise->service->rate_percent),
                                    found->rate_before, found->rate, "the rate was not steady",
                                    found->rate_text},
                  findings);
-    if (promise->load != NULL)
+    if (promise->load != NULL && found->unknown == NULL && analysis->faults.count > 0)
         judge_stated_load(analysis->record, found, findings);
 }
 
@@ -195,13 +227,13 @@ static const char *p99_text(struct arena *arena, const struct service *service, 
 void against_promised_p99(struct analysis *analysis, struct promise_findings *findings)
 {
     const struct run_service_promise *promise = analysis->record->topology->promise.service;
-    const struct service_return *found =
-        promise != NULL && promise->p99_ms.known ? measured(analysis, findings) : NULL;
 
-    if (found == NULL)
+    if (!is_promised(analysis) || !promise->p99_ms.known)
         return;
+    const struct service_return *found = service_return_of(analysis);
+    const struct poor_time rate = analysis->faults.count > 0 ? found->rate : found->rate_before;
     findings->result->follows =
-        found->rate.state != SERVICE_BACK || in_ms(found->rate.ns) > (double) promise->within_ms;
+        rate.state != SERVICE_BACK || in_ms(rate.ns) > (double) promise->within_ms;
     judge_return(analysis,
                  (struct promised){arena_printf(analysis->arena, "a p99 of %g ms",
                                                 (double) promise->p99_ms.value),

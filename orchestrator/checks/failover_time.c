@@ -142,10 +142,13 @@ const struct gap *failover_headline(const struct failover *f)
 static void measure_connections(struct failover *f)
 {
     const struct injected *first = injections_first(f->faults);
+    const struct event_recovered *recovered = RECORD_FIRST(f->record, recovered);
+    struct opt_int at =
+        recovered != NULL ? record_time(f->record, &recovered->head) : (struct opt_int){0};
     int64_t longest_ns = failover_length_ns(f->longest);
 
-    f->connections =
-        new_connections_find(f->outage, first == NULL ? INT64_MIN : first->f0_ns, f->floor_ns);
+    f->connections = new_connections_find(f->outage, first == NULL ? INT64_MIN : first->f0_ns,
+                                          at.known ? at.value : INT64_MAX, f->floor_ns);
     if (!f->connections.probed)
         check_unjudged(f->result, "new connections: no probe opened any");
     for (size_t i = 0; i < f->connections.count; i++) {

@@ -381,9 +381,7 @@ static enum status load_the_recovered(struct engine *engine, struct error *err)
         return STATUS_OK;
     int64_t recovered_ns = clock_boot_ns();
     user_loads_mark(engine);
-    enum status status = cluster_pause(engine->cluster, recovery_load_ms(engine->scenario), err);
-    if (status == STATUS_OK)
-        status = load_watch_failures(engine, recovered_ns, err);
+    enum status status = load_watch_failures(engine, recovery_load_ms(engine->scenario), err);
     JOURNAL(engine->journal, calm_end);
     if (status == STATUS_OK)
         status = await_user_loads(engine, err);

@@ -38,7 +38,7 @@ static const char *find_lockout(const struct result *result)
 void result_find_lockout(struct result *result)
 {
     static const char *const affected[] = {"failover-time", "recovery", "replication",
-                                           "steady-state", NULL};
+                                           "steady-state",  "reads",    NULL};
     const char *found =
         result->analysis->record->topology->connection == NULL ? find_lockout(result) : NULL;
 

@@ -210,6 +210,24 @@ static void guardian_removed(struct run_builder *run)
     json_object_set_new(run_find(run, "slot.end"), "held", json_false());
 }
 
+static void torn_and_removed(struct run_builder *run)
+{
+    torn(run);
+    json_object_set_new(run_find(run, "slot.end"), "held", json_false());
+}
+
+static void skips_and_removed(struct run_builder *run)
+{
+    skips(run);
+    json_object_set_new(run_find(run, "slot.end"), "held", json_false());
+}
+
+static void created_anew(struct run_builder *run)
+{
+    skips_and_removed(run);
+    json_object_set_new(run_find(run, "consumer.start"), "slots", json_string("patroni"));
+}
+
 static void copy_stays(struct run_builder *run)
 {
     whole(run);
@@ -227,14 +245,18 @@ struct reader {
     const char *host;         /* "proxy" is the read endpoint */
     int64_t stuck_ms, for_ms; /* its server does not replay, or it is `paused` itself */
     int64_t back_ms;          /* it sees an older state then */
-    int64_t refused_from_ms;
+    int64_t refused_from_ms, refused_until_ms; /* the latter 0: the end */
+    int answered_between;                      /* two refusals, as by the other standbys */
+    int64_t more_ms;                           /* for which it goes on after the load */
     bool reconnects, paused;
 };
 
 static void read_once(FILE *file, const struct reader *reader, int64_t ms)
 {
     bool stuck = ms > reader->stuck_ms && ms <= reader->stuck_ms + reader->for_ms;
-    bool refused = reader->refused_from_ms != 0 && ms >= reader->refused_from_ms;
+    bool refused = reader->refused_from_ms != 0 && ms >= reader->refused_from_ms &&
+                   (reader->refused_until_ms == 0 || ms < reader->refused_until_ms) &&
+                   ms / READ_INTERVAL_MS % (reader->answered_between + 1) == 0;
     int64_t state_ns = run_client_ns(stuck                   ? reader->stuck_ms
                                      : ms == reader->back_ms ? ms - 300
                                                              : ms);
@@ -264,10 +286,11 @@ static void read_from(struct run_builder *run, const struct reader *readers)
     for (size_t i = 0; readers[i].host != NULL; i++) {
         snprintf(name, sizeof name, READER_FILE, i + 1);
         OWNED_FILE FILE *file = run_consumer_file(run, name);
-        for (int64_t ms = READ_INTERVAL_MS; ms < RUN_END_MS; ms += READ_INTERVAL_MS)
+        int64_t end_ms = RUN_END_MS + readers[i].more_ms;
+        for (int64_t ms = READ_INTERVAL_MS; ms < end_ms; ms += READ_INTERVAL_MS)
             read_once(file, &readers[i], ms);
         run_consumer_put(
-            file, (struct ledger_record){.kind = LEDGER_END, .done_ns = run_client_ns(RUN_END_MS)});
+            file, (struct ledger_record){.kind = LEDGER_END, .done_ns = run_client_ns(end_ms)});
         json_array_append_new(list, json_pack("{s:s, s:b}", "host", readers[i].host, "endpoint",
                                               strcmp(readers[i].host, "proxy") == 0));
     }
@@ -355,6 +378,51 @@ static void silent(struct run_builder *run)
     read_from(run, (const struct reader[]){{.host = "proxy", .refused_from_ms = 4000}, {0}});
 }
 
+/* The scenario does not name the check, and an outage may last 3 s. */
+static void read_through_proxy(struct run_builder *run, struct reader reader)
+{
+    reader.host = "proxy";
+    read_from(run, (const struct reader[]){{.host = "proxy"}, reader, {0}});
+    json_object_del(json_object_get(run_scenario(run), "checks"), "reads");
+    run_param(run, "failover-time", "max", 3000);
+}
+
+static void short_outage(struct run_builder *run)
+{
+    read_through_proxy(run, (struct reader){.refused_from_ms = 5000, .refused_until_ms = 7500});
+}
+
+static void long_outage(struct run_builder *run)
+{
+    read_through_proxy(run, (struct reader){.refused_from_ms = 5000, .refused_until_ms = 8500});
+}
+
+static void one_in_rotation(struct run_builder *run)
+{
+    read_through_proxy(run, (struct reader){.refused_from_ms = 5000,
+                                            .refused_until_ms = 9000,
+                                            .answered_between = READ_STEADY - 1});
+}
+
+static void single_failures(struct run_builder *run)
+{
+    read_through_proxy(run, (struct reader){.refused_from_ms = 5000,
+                                            .refused_until_ms = 9000,
+                                            .answered_between = READ_STEADY});
+}
+
+static void never_back(struct run_builder *run)
+{
+    read_through_proxy(
+        run, (struct reader){.refused_from_ms = 5000, .answered_between = 1, .more_ms = 30000});
+    run_param(run, "failover-time", "max", 60000);
+}
+
+static void stale_unasked(struct run_builder *run)
+{
+    read_through_proxy(run, (struct reader){.stuck_ms = 1000, .for_ms = 3000});
+}
+
 static void never_answered(struct run_builder *run)
 {
     read_from(run,
@@ -425,6 +493,15 @@ static const struct calibration rows[] = {
     {.planted = "a guardian removed the slot",
      .plant = guardian_removed,
      PROVES_NOTHING("change-stream", "about the slot")},
+    {.planted = "the same beside a torn transaction",
+     .plant = torn_and_removed,
+     FAILS("change-stream", "torn: 1 ")},
+    {.planted = "the same beside a gap",
+     .plant = skips_and_removed,
+     FAILS("change-stream", "gaps: 20 ")},
+    {.planted = "that gap in a slot that Patroni creates anew",
+     .plant = created_anew,
+     PROVES_NOTHING("change-stream", "about the slot")},
     {.planted = "a copy is not confirmed gone",
      .plant = copy_stays,
      .verdict = RUN_NOT_RECOVERED,
@@ -460,6 +537,24 @@ static const struct calibration rows[] = {
     {.planted = "no answer after the fault",
      .plant = silent,
      PROVES_NOTHING("reads", "no read was answered after the faults")},
+    {.planted = "reads go unanswered within the limit",
+     .plant = short_outage,
+     PASSES("reads", "read outage 2.600 s \u00b1 0.150 s, limit 3 s")},
+    {.planted = "the same beyond the limit",
+     .plant = long_outage,
+     FAILS("reads", "longer than the limit; read outage 3.600 s")},
+    {.planted = "a silent standby stays in rotation",
+     .plant = one_in_rotation,
+     FAILS("reads", "longer than the limit")},
+    {.planted = "single reads fail",
+     .plant = single_failures,
+     PASSES("reads", "read outage 0.200 s")},
+    {.planted = "every other read fails after the recovery",
+     .plant = never_back,
+     FAILS("reads", "still went unanswered after the recovery; read outage at least")},
+    {.planted = "stale reads in a scenario without the check",
+     .plant = stale_unasked,
+     PASSES("reads", "no outage of the read endpoint")},
     {.planted = "a reader that never logs in",
      .plant = never_answered,
      PROVES_NOTHING("reads", "never had an answer from n3")},

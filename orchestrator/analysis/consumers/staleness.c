@@ -20,8 +20,10 @@ struct reading {
     struct read_source *source;
     struct view views[READ_CLIENTS];
     int64_t attempted_ns, pause_ns;
-    int64_t down_ns; /* the first acknowledgment since it failed; 0: it answers */
-    bool answered;
+    int64_t down_ns;           /* the first acknowledgment since it failed; 0: it answers */
+    int64_t answered_ns;       /* its last answer; 0: none */
+    struct read_outage outage; /* if it is open */
+    int steady;                /* answers since its last unanswered read */
     struct query {
         int64_t oldest_ns; /* the acknowledgment of a commit that it missed; 0: none */
         bool exposed, backward;
@@ -97,6 +99,29 @@ static void take_failure(struct reading *reading, const struct ledger_record *at
                     ((struct period){reading->down_ns, at->done_ns}));
 }
 
+/* A reader that has never had an answer may lack only Ordeal's login. */
+static void follow_outage(struct reading *reading, const struct ledger_record *at, bool answered)
+{
+    struct read_outage *outage = &reading->outage;
+
+    if (reading->source != &reading->all->endpoint || reading->answered_ns == 0)
+        return;
+    if (!answered || at->done_ns - at->sent_ns >= READ_SLOW_MS * NS_PER_MS) {
+        if (!outage->open)
+            *outage = (struct read_outage){
+                .unanswered.from_ns = at->sent_ns, .before_ns = reading->answered_ns, .open = true};
+        outage->unanswered.until_ns = at->done_ns;
+        outage->after_ns = reading->steady = 0;
+    }
+    if (!answered || !outage->open)
+        return;
+    if (outage->after_ns == 0)
+        outage->after_ns = at->done_ns;
+    outage->open = ++reading->steady < READ_STEADY;
+    if (!outage->open)
+        ROOM_APPEND(reading->all->outages, reading->analysis->arena, *outage);
+}
+
 static void take_record(void *argument, const struct ledger *file, const struct ledger_record *at)
 {
     struct reading *reading = argument;
@@ -104,14 +129,18 @@ static void take_record(void *argument, const struct ledger *file, const struct 
     if (reading->attempted_ns != 0)
         reading->pause_ns = MAX(reading->pause_ns, at->done_ns - reading->attempted_ns);
     reading->attempted_ns = at->done_ns;
-    if (at->kind == LEDGER_SESSION_END)
+    if (at->kind == LEDGER_SESSION_END) {
         take_failure(reading, at);
+        follow_outage(reading, at, false);
+    }
     if (at->kind != LEDGER_READ || at->client < 1 || at->client > READ_CLIENTS)
         return;
-    reading->answered = true;
     reading->down_ns = 0;
-    if (at->client == 1)
+    if (at->client == 1) {
         reading->query = (struct query){0};
+        follow_outage(reading, at, true);
+    }
+    reading->answered_ns = at->done_ns;
     take_client(reading, at);
     if (at->client == READ_CLIENTS &&
         (at->flags == READ_ON_STANDBY || reading->source == &reading->all->endpoint))
@@ -149,9 +178,11 @@ struct staleness staleness_of(struct analysis *analysis, const struct event_read
             analysis->record, arena_printf(analysis->arena, READER_FILE, i + 1), take_record,
             &reading);
 
+        if (reading.outage.open)
+            ROOM_APPEND(all.outages, analysis->arena, reading.outage);
         if (problem != NULL)
             reasons_add(&all.problems, "%s", problem);
-        else if (!reading.answered)
+        else if (reading.answered_ns == 0)
             reasons_add(&all.problems, "a reader never had an answer from %s",
                         reading.source->name);
         else if (reading.pause_ns >

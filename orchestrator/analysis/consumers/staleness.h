@@ -21,11 +21,19 @@ struct read_source {
     double *chart;
 };
 
+/* From a reader's first unanswered read to its last, before it had READ_STEADY answers in a row. */
+struct read_outage {
+    struct period unanswered;
+    int64_t before_ns, after_ns; /* the answers on both sides; after_ns 0: there was none */
+    bool open;                   /* the reader ended first */
+};
+
 struct staleness {
     ROOM_LIST(struct read_source) standbys;
-    struct read_source endpoint; /* without a name if there is none */
-    struct reasons problems;     /* why reads are missing */
-    struct reasons backward;     /* within one connection */
+    struct read_source endpoint;           /* without a name if there is none */
+    ROOM_LIST(struct read_outage) outages; /* of each reader of the endpoint; they may overlap */
+    struct reasons problems;               /* why reads are missing */
+    struct reasons backward;               /* within one connection */
     uint64_t backward_on_reconnect;
     uint64_t exposed; /* reads that saw a commit which the final primary lacks */
 };

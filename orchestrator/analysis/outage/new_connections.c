@@ -13,10 +13,13 @@ struct probe {
     int64_t longest_ns; /* of its attempts */
 };
 
-static struct probe probe_of(const struct outage *outage)
+static struct probe probe_of(const struct outage *outage, int64_t recovered_ns)
 {
-    int64_t spacing_ns = series_median_spacing(outage->connections.items, outage->connections.count,
-                                               sizeof *outage->connections.items);
+    const struct connection_attempt *attempts = outage->connections.items;
+    size_t count = outage->connections.count;
+    size_t usual = series_lower_bound(attempts, count, sizeof *attempts, recovered_ns);
+    int64_t spacing_ns =
+        series_median_spacing(attempts, usual < 2 ? count : usual, sizeof *attempts);
     struct probe probe = {.outage = outage, .pace_ns = MIN(spacing_ns, PACE_MS * NS_PER_MS)};
 
     EACH (attempt, outage->connections)
@@ -156,9 +159,9 @@ static void add_rest(struct new_connections *found, const struct probe *probe, s
 }
 
 struct new_connections new_connections_find(const struct outage *outage, int64_t from_ns,
-                                            int64_t floor_ns)
+                                            int64_t recovered_ns, int64_t floor_ns)
 {
-    struct probe probe = probe_of(outage);
+    struct probe probe = probe_of(outage, recovered_ns);
     struct new_connections found = {.probed = outage->connections.count >= 2};
 
     if (!found.probed)

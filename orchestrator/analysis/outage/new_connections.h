@@ -24,8 +24,8 @@ struct new_connections {
     struct connection_gap *items; /* those that may last `floor_ns` */
 };
 
-/* The gaps that end after `from_ns`. */
+/* The gaps that end after `from_ns`. The probe has its usual pace until `recovered_ns`. */
 struct new_connections new_connections_find(const struct outage *outage, int64_t from_ns,
-                                            int64_t floor_ns);
+                                            int64_t recovered_ns, int64_t floor_ns);
 
 #endif

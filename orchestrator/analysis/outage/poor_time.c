@@ -36,7 +36,7 @@ static void read_steps(const struct outage *outage, const struct periods *stalls
         const struct ack *ack = &outage->acks[i];
         struct counts *step = &steps->before[(ack->done_ns - steps->from_ns) / STEP_NS + 1];
 
-        if (!ack->workload || (!ack->serves && ack->done_ns >= first->f0_ns))
+        if (!ack->workload || (!ack->serves && first != NULL && ack->done_ns >= first->f0_ns))
             continue;
         step->acked++;
         step->late += (stalls != NULL ? outage_least_latency_ns(outage, ack)

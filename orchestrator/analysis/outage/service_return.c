@@ -11,6 +11,15 @@
 enum { SLOWER = 2, NOTICEABLE_MS = 25 }; /* than the baseline's p99 */
 enum { LAST_MS = 3000 };
 
+#define NOT_RESUMED "writes did not resume"
+
+static int64_t undisturbed_until_ns(const struct outage *outage)
+{
+    const struct injected *first = injections_first(outage->faults);
+
+    return first != NULL ? first->f0_ns : outage->workload_until_ns;
+}
+
 /* Each 50 ms take memory. A running worker writes a beat in each, so more mean a wrong timestamp.
  */
 static bool has_impossible_length(const struct record *record, const struct outage *outage)
@@ -19,7 +28,7 @@ static bool has_impossible_length(const struct record *record, const struct outa
 
     return outage->count > 0 &&
            (outage->workload_until_ns -
-            MIN(outage->acks[0].done_ns, injections_first(outage->faults)->f0_ns)) /
+            MIN(outage->acks[0].done_ns, undisturbed_until_ns(outage))) /
                    (BEAT_MS * NS_PER_MS) >
                (int64_t) record->ledger_counts.kinds[LEDGER_BEAT] + BEATS_A_DAY;
 }
@@ -28,8 +37,6 @@ static const char *obstacle(const struct record *record, const struct outage *ou
 {
     if (outage->unreadable != NULL)
         return outage->unreadable;
-    if (outage->longest.open)
-        return "writes did not resume";
     EACH (fault, *outage->faults)
         if (!fault->placed)
             return "the time of a fault on the client's clock is unknown";
@@ -85,7 +92,7 @@ static void measure_before(const struct record *record, const struct outage *out
 
     found->before =
         (struct period){MAX(baseline->from_ns, event != NULL ? event->from : 0), baseline->to_ns};
-    if (found->before.until_ns > outage->workload_until_ns)
+    if (found->before.until_ns > outage->workload_until_ns || outage->count == 0)
         return;
     periods_add(&all, found->before.from_ns, found->before.until_ns);
     found->rate_before = poor_time_of(outage, &all, found->before,
@@ -95,8 +102,30 @@ static void measure_before(const struct record *record, const struct outage *out
     found->start = *baseline;
 }
 
-static struct service_return measure(const struct record *record, const struct outage *outage,
-                                     const struct injections *faults)
+/* Returns why the service after the faults is unknown, or NULL. */
+static const char *measure_after(const struct outage *outage, const char *too_short,
+                                 struct service_return *found)
+{
+    if (outage->longest.open)
+        return NOT_RESUMED;
+    const struct periods quiet = quiet_periods(outage, outage->faults);
+    if (quiet.count == 0 || quiet.items[quiet.count - 1].until_ns < outage->workload_until_ns)
+        return "the load ended before the fault did";
+    const struct period last = quiet.items[quiet.count - 1];
+    const struct poor_time rate =
+        poor_time_of(outage, &quiet, last, (struct service_limits){.rate = found->limits.rate});
+    if (too_short != NULL && rate.state != SERVICE_BACK) /* it may never have had that rate */
+        return too_short;
+    found->last = last;
+    found->rate = rate;
+    found->p99 =
+        poor_time_of(outage, &quiet, last, (struct service_limits){.p99_ns = found->limits.p99_ns});
+    found->both = poor_time_of(outage, &quiet, last, found->limits);
+    found->end = at_end_of(outage, last);
+    return NULL;
+}
+
+static struct service_return measure(const struct record *record, const struct outage *outage)
 {
     const struct run_service_promise *promise = record->topology->promise.service;
     struct service_return found = {.unknown = obstacle(record, outage)};
@@ -108,12 +137,9 @@ static struct service_return measure(const struct record *record, const struct o
     RECORD_EACH (record, load_reduced, reduced)
         if (reduced->yielded || reduced->stopped)
             return (struct service_return){.unknown = "Ordeal reduced its own load during the run"};
-    const char *too_short = service_baseline(outage, injections_first(faults)->f0_ns, 0, &baseline);
+    const char *too_short = service_baseline(outage, undisturbed_until_ns(outage), 0, &baseline);
     if (too_short != NULL && (asked <= 0 || promise == NULL))
-        return (struct service_return){.unknown = too_short};
-    const struct periods quiet = quiet_periods(outage, faults);
-    if (quiet.count == 0 || quiet.items[quiet.count - 1].until_ns < outage->workload_until_ns)
-        return (struct service_return){.unknown = "the load ended before the fault did"};
+        return (struct service_return){.unknown = outage->longest.open ? NOT_RESUMED : too_short};
     found.usual_rate = too_short != NULL || (asked > 0 && asked < baseline.rate.value)
                            ? asked
                            : baseline.rate.value;
@@ -123,17 +149,10 @@ static struct service_return measure(const struct record *record, const struct o
                 (promise != NULL ? promise->rate_percent : SERVICE_GOODPUT_PERCENT) / 100,
         .p99_ns = promised.known ? promised.value * NS_PER_MS
                                  : service_p99_limit_ns(service_usual_p99_ns(outage, &baseline))};
-    found.last = quiet.items[quiet.count - 1];
-    found.rate = poor_time_of(outage, &quiet, found.last,
-                              (struct service_limits){.rate = found.limits.rate});
-    if (too_short != NULL && found.rate.state != SERVICE_BACK) /* it may never have had that rate */
-        return (struct service_return){.unknown = too_short};
-    found.p99 = poor_time_of(outage, &quiet, found.last,
-                             (struct service_limits){.p99_ns = found.limits.p99_ns});
-    found.both = poor_time_of(outage, &quiet, found.last, found.limits);
-    found.end = at_end_of(outage, found.last);
     if (promise != NULL)
         measure_before(record, outage, &baseline, &found);
+    if (outage->faults->count > 0)
+        found.unknown = measure_after(outage, too_short, &found);
     return found;
 }
 
@@ -158,8 +177,8 @@ const struct service_return *service_return_of(struct analysis *analysis)
 {
     if (analysis->service == NULL) {
         analysis->service = arena_alloc(analysis->arena, sizeof *analysis->service);
-        *analysis->service = measure(analysis->record, outage_of(analysis), &analysis->faults);
-        if (analysis->service->unknown == NULL)
+        *analysis->service = measure(analysis->record, outage_of(analysis));
+        if (analysis->service->unknown == NULL && analysis->faults.count > 0)
             analysis->service->rate_text = rate_text(analysis, analysis->service);
     }
     return analysis->service;
@@ -171,7 +190,9 @@ struct brownout brownout_of(struct analysis *analysis)
     const struct outage *outage = outage_of(analysis);
     double asked = workload_rate(analysis->record);
     struct brownout found = {.unknown = asked <= 0 ? "the workload has no fixed rate"
-                                                   : obstacle(analysis->record, outage)};
+                                        : outage->longest.open
+                                            ? NOT_RESUMED
+                                            : obstacle(analysis->record, outage)};
     struct period watched = {injections_first(&analysis->faults)->f0_ns, outage->workload_until_ns};
     struct periods all = {.arena = analysis->arena}, gaps = all;
 

@@ -18,7 +18,10 @@ struct service_return {
     const char *rate_text;      /* "the new primary n2 committed 84 of 300 writes/s ..." */
 };
 
-/* Of a run with a fault. All callers share the result. */
+/*
+ * All callers share the result. Without a fault, the whole load is `before`. That part may be
+ * measured although the rest is unknown.
+ */
 const struct service_return *service_return_of(struct analysis *analysis);
 /* The p99 that counts as normal unless one is promised. */
 int64_t service_p99_limit_ns(int64_t usual_ns);

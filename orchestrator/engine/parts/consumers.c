@@ -14,13 +14,18 @@ static const struct check *needing(const struct engine *engine, enum check_need 
     return check_needing(engine->scenario->checks, need);
 }
 
+/* A read endpoint is a service in every run, so it has readers even if no check names them. */
+static bool has_readers(const struct engine *engine)
+{
+    return needing(engine, CHECK_NEEDS_READERS) != NULL ||
+           (engine->topology->read_endpoint.address != NULL && engine->topology->url == NULL);
+}
+
 const char *consumers_needed_by(const struct engine *engine)
 {
     const struct check *check = needing(engine, CHECK_NEEDS_CONSUMER);
 
-    if (check == NULL)
-        check = needing(engine, CHECK_NEEDS_READERS);
-    return check != NULL ? check->name : NULL;
+    return check != NULL ? check->name : has_readers(engine) ? "reads" : NULL;
 }
 
 struct consumers *consumers_of(const struct engine *engine)
@@ -99,9 +104,10 @@ static void plan_readers(struct engine *engine, struct consumers_start_request *
         .staleness_ms = {topology->consumers.staleness_ms, topology->consumers.has_staleness},
         .spare = (int64_t) count_spare_standbys(state)};
 
-    consumers_of(engine)->readers =
-        state->count * (topology->read_endpoint.address != NULL ? 2 : 1);
-    for (size_t i = 0; i < consumers_of(engine)->readers; i++) {
+    size_t first = needing(engine, CHECK_NEEDS_READERS) != NULL ? 0 : state->count;
+    size_t end = state->count * (topology->read_endpoint.address != NULL ? 2 : 1);
+    consumers_of(engine)->readers = end - first;
+    for (size_t i = first; i < end; i++) {
         bool endpoint = i >= state->count;
         const char *host =
             endpoint ? topology->read_endpoint.address : state->members[i].node->name;
@@ -153,7 +159,7 @@ static enum status begin(struct engine *engine, struct error *err)
         progress_activity(engine->progress, "preparing the consumer's slot");
     TRY(consumer_slot_create(engine, err));
     struct consumers_start_request request = {.run = engine->run, .patience_ms = PATIENCE_MS};
-    if (needing(engine, CHECK_NEEDS_READERS) != NULL)
+    if (has_readers(engine))
         plan_readers(engine, &request);
     if (stream != NULL)
         plan_consumer(engine, stream, &request);

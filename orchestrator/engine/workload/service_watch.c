@@ -168,11 +168,9 @@ static enum status await_normal(struct engine *engine, int64_t more_ms, const ch
 
 enum status service_try_promise(struct engine *engine, struct error *err)
 {
-    for (size_t i = 0; engine->topology->service.stated != NULL && i < engine->scenario->step_count;
-         i++)
-        if (engine->scenario->steps[i].kind != STEP_PAUSE && !engine->method.steps[i].declined)
-            return await_normal(engine, WINDOW_MS, "trying the promised service", err);
-    return STATUS_OK;
+    if (engine->topology->service.stated == NULL || engine->options->watching)
+        return STATUS_OK;
+    return await_normal(engine, WINDOW_MS, "trying the promised service", err);
 }
 
 /* The second window decides a service that was normal once, and is poor again. */

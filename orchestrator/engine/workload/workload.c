@@ -611,21 +611,49 @@ static int64_t failures_expire_ns(const struct engine *engine, int64_t since_ns)
     return expire_ns;
 }
 
-enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct error *err)
+/* A slow server has no time for more logins, and `watch` adds as little load as it can. */
+static void pace_logins(struct engine *engine, int64_t interval_ms)
 {
-    struct workload_run *self = workload_of(engine);
-    int limit_ms = 3 * ATTEMPTS_LAST_MS;
-    int64_t limit_ns = deadline_in_ms(limit_ms);
-    int64_t until_ns = failures_expire_ns(engine, since_ns);
-    struct load_node *first = &self->nodes[0];
+    if (!workload_of(engine)->slow && !engine->options->watching)
+        cluster_post(engine->cluster, load_first_node(engine),
+                     REQUEST_OF(load_pace, .run = engine->run, .interval_ms = interval_ms),
+                     ATTEMPTS_LAST_MS, NULL, NULL);
+}
 
-    if (!deadline_passed(until_ns))
-        journal_note(engine->journal, "watching for up to %d s whether writes keep succeeding",
-                     limit_ms / 1000);
+/*
+ * If 15% of new connections fail, 50 of them show a failure in all but 3 of 10,000 runs. After a
+ * failure, 200 in 10 s tell that share from the limit.
+ */
+static enum status watch_failures(struct engine *engine, int64_t load_ms, struct error *err)
+{
+    enum { LOGINS = 50, FASTEST_MS = 50, LIMIT_MS = 3 * ATTEMPTS_LAST_MS };
+    int64_t since_ns = clock_boot_ns(), last_ms = MIN(load_ms, ATTEMPTS_LAST_MS);
+
+    if (load_ms > last_ms)
+        TRY(cluster_pause(engine->cluster, load_ms - last_ms, err));
+    pace_logins(engine, MAX(last_ms / (LOGINS + LOGINS / 5), FASTEST_MS)); /* it begins at a tick */
+    TRY(cluster_pause(engine->cluster, last_ms, err));
+    int64_t limit_ns = deadline_in_ms(LIMIT_MS), until_ns = failures_expire_ns(engine, since_ns);
+    if (deadline_passed(until_ns))
+        return STATUS_OK;
+    journal_note(engine->journal, "watching for up to %d s whether writes keep succeeding",
+                 LIMIT_MS / 1000);
+    pace_logins(engine, FASTEST_MS);
     while (!deadline_passed(MIN(until_ns, limit_ns))) {
         TRY(cluster_pause(engine->cluster, deadline_left_ms(MIN(until_ns, limit_ns)), err));
         until_ns = failures_expire_ns(engine, since_ns);
     }
+    return STATUS_OK;
+}
+
+enum status load_watch_failures(struct engine *engine, int64_t load_ms, struct error *err)
+{
+    struct workload_run *self = workload_of(engine);
+    const struct load_node *first = &self->nodes[0];
+    enum status status = watch_failures(engine, load_ms, err);
+
+    pace_logins(engine, 0);
+    TRY(status);
     self->attempts.watched_ns = first->now_ns + clock_boot_ns() - first->reported_ns;
     return STATUS_OK;
 }

@@ -30,8 +30,11 @@ void load_journal_baseline(struct engine *engine, struct load_mark from);
 enum status service_await(struct engine *engine, struct error *err);
 /* With `promise.service`, the same before the first step. */
 enum status service_try_promise(struct engine *engine, struct error *err);
-/* Goes on for 10 s after a failed first attempt, other than in an outage before `since_ns`. */
-enum status load_watch_failures(struct engine *engine, int64_t since_ns, struct error *err);
+/*
+ * Goes on for `load_ms` with more new connections, and for 10 s after a failed first attempt, other
+ * than in an outage that is over.
+ */
+enum status load_watch_failures(struct engine *engine, int64_t load_ms, struct error *err);
 int64_t load_last_ack_ns(const struct engine *engine); /* orchestrator's clock, 0: none */
 int64_t load_acked_last_second(const struct engine *engine);
 /* For how long no new connection has written; 0 before the first one. */

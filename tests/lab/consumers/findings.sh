@@ -4,7 +4,7 @@
 # takes: 125 s
 # limit: 1200 s
 # Clusters on which change-stream and reads must fail.
-# The soak adds a change stream with gaps.
+# The soak adds a change stream with gaps, and a read endpoint that leaves reads unanswered.
 . tests/support/lab.sh "$1" "t-findings-$$"
 . tests/support/consumers.sh
 
@@ -68,4 +68,24 @@ case_stale_endpoint() {
     head -n 2 "$work/out"
 }
 
-run_cases phantom stale-endpoint + slot-created-anew -- "${@:2}"
+# Patroni answers /liveness while its PostgreSQL is frozen, so the proxy keeps using that standby.
+case_silent_standby() {
+    sed 's/failover: 30s }/failover: 45s }\nread-endpoint: { check: \/liveness }/' \
+        topologies/lab-quorum.yaml >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml" --manager patroni
+    run_expecting 0 healthy baseline
+    says 'no outage of the read endpoint'
+    cat >"$work/silent.yaml" <<'YAML'
+schema: ordeal/scenario-1
+title: Freeze a standby that the read endpoint keeps using
+baseline: { for: 3s }
+method:
+  - { fault: process.freeze, target: { role: standby, process: everything }, for: 20s }
+checks: { failover-time: { max: 8s } }
+YAML
+    run_expecting 1 silent "$work/silent.yaml"
+    says 'reads: reads went unanswered for longer than the limit'
+    check_holds reads 'd["outage"]["ms"] > 8000'
+}
+
+run_cases phantom stale-endpoint + slot-created-anew silent-standby -- "${@:2}"

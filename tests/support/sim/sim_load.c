@@ -390,6 +390,7 @@ const struct sim_method sim_load_methods[] = {
     {.name = "load.pool"},
     {.name = "load.proxy"},
     {.name = "load.yield"},
+    {.name = "load.pace"},
     {.name = "logs.mark"},
     {.name = "sample.keep"},
     {.name = "sample.memory"},

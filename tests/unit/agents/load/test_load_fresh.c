@@ -101,6 +101,31 @@ START_TEST(a_silent_primary_does_not_hide_its_successor)
 }
 END_TEST
 
+/* At its usual pace, the probe would need 14 s for these connections. */
+START_TEST(a_faster_pace_adds_logins_but_none_that_wait)
+{
+    start_probes(0, 10000, "{}");
+    uint64_t acked = load_rig_acked(NEW_WORKER);
+    atomic_store(&load_rig_shared->pace_ns, 50 * NS_PER_MS);
+    await(load_rig_acked(NEW_WORKER) >= acked + 30, 8000);
+    ck_assert_uint_eq(errors(NEW_WORKER), 0);
+    endpoint_rig_sync_set("absent");
+    await(load_rig_number("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") > 0,
+          10000);
+    int64_t from_ns = deadline_in_ms(INTERVAL_MS), to_ns = from_ns + 2 * INTERVAL_MS * NS_PER_MS;
+    await(deadline_passed(to_ns), 10000);
+    endpoint_rig_sync_set("");
+    load_rig_stop_workers(1000);
+    struct ledger ledger = load_rig_open_ledger(NEW_WORKER);
+    int attempts = 0;
+    for (const struct ledger_record *at = ledger.records; at < ledger.records + ledger.count; at++)
+        attempts += at->kind == LEDGER_OUTCOME && at->flags == LEDGER_ENDPOINT_NEW &&
+                    at->scheduled_ns >= from_ns && at->scheduled_ns < to_ns;
+    ck_assert_int_le(attempts, 4); /* the ticks, and the one that shifts the rotation */
+    ledger_close(&ledger);
+}
+END_TEST
+
 /* Each commit that is given up leaves its backend waiting; here that happens every 200 ms. */
 START_TEST(a_stall_does_not_use_up_max_connections)
 {
@@ -209,6 +234,7 @@ static void add(TCase *cases)
     tcase_add_loop_test(cases, a_stall_does_not_use_up_max_connections, 0, 4);
     tcase_add_loop_test(cases, a_slow_server_gets_no_more_time_to_accept_a_connection, 0, 2);
     tcase_add_test(cases, the_oldest_attempt_is_given_up_when_no_client_is_free);
+    tcase_add_test(cases, a_faster_pace_adds_logins_but_none_that_wait);
     tcase_add_test(cases, probes_write_where_they_may_not_count_their_backlog);
 }
 

@@ -115,6 +115,57 @@ START_TEST(a_promise_is_tried_before_the_fault)
 }
 END_TEST
 
+static void answer_slowly(void *)
+{
+    sim.late_ms = 566;
+}
+
+START_TEST(a_run_without_a_fault_judges_the_promise)
+{
+    for (int late = 0; late < 2; late++) {
+        sim_prepare(PROMISE("service: { p99: 250ms, within: 5s }"), "method: [{ pause: 3s }]\n");
+        SIM_RULE(.method = late ? "load.start" : NULL, .then = answer_slowly, .after_ms = 1000);
+        ASSERT_RUN(late ? EXIT_FAIL : EXIT_PASS,
+                   late ? "a p99 of 250 ms was missed without any fault: it was 567 ms"
+                        : "a p99 of 250 ms was met without a fault");
+    }
+}
+END_TEST
+
+/* Ten normal seconds end the wait for the promised service. */
+START_TEST(a_fault_is_not_blamed_for_service_that_was_poor_before)
+{
+    for (int poor = 0; poor < 2; poor++) {
+        sim_prepare(PROMISE("service: { p99: 250ms, within: 30s }"), SHORT_FAULT);
+        sim.late_ms = poor ? 566 : 0;
+        SIM_RULE(.method = "load.start", .then = answer_at_once, .after_ms = 20000 * poor + 1);
+        SIM_RULE(.method = "fault.inject", .then = answer_slowly, .after_ms = 1);
+        ASSERT_RUN(EXIT_FAIL,
+                   poor ? "250 ms was missed before any fault" : "250 ms did not return");
+    }
+}
+END_TEST
+
+START_TEST(more_logins_do_not_prolong_a_healthy_run)
+{
+    sim_prepare("", SHORT_FAULT);
+    ASSERT_PASSES();
+    ASSERT_SENT(1, "load.pace", "{'params':{'interval_ms':50}}");
+    ASSERT_SENT(1, "load.pace", "{'params':{'interval_ms':0}}");
+    ASSERT_ABOUT(ms_between("recovered", "calm.end"), 2900);
+}
+END_TEST
+
+START_TEST(a_read_endpoint_has_readers_in_every_run)
+{
+    sim_prepare("", SHORT_FAULT);
+    ASSERT_PASSES();
+    ASSERT_EVENTS(0, "readers.start", "{}");
+    sim_prepare("read-endpoint: { address: 10.0.0.9, port: 5001 }\n", SHORT_FAULT);
+    ASSERT_RUN(EXIT_PASS, "no outage of the read endpoint");
+}
+END_TEST
+
 static void answer_late(void *unused)
 {
     sim.late_ms = 110;
@@ -202,4 +253,6 @@ TEST_MAIN("service", 60, NULL, sim_remove, the_undo_does_not_save_the_promise,
           a_promise_is_tried_before_the_fault, two_slow_seconds_prolong_the_wait,
           the_measurement_ends_before_a_rebuilt_member_is_examined,
           logins_that_fail_prolong_a_stress, the_stated_load_must_return_too,
-          only_a_promised_login_rate_can_fail)
+          only_a_promised_login_rate_can_fail, a_run_without_a_fault_judges_the_promise,
+          a_fault_is_not_blamed_for_service_that_was_poor_before,
+          more_logins_do_not_prolong_a_healthy_run, a_read_endpoint_has_readers_in_every_run)
