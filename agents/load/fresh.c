@@ -65,7 +65,7 @@ static void on_timer(void *argument)
         return;
     if (now_ns >= fresh->due_ns)
         tick(fresh);
-    else if (is_idle(fresh))
+    else if (pace_ns > 0 && is_idle(fresh))
         client_attempt(&fresh->clients[0], now_ns);
     bool fits = pace_ns > 0 && now_ns + pace_ns * 3 / 2 <= fresh->due_ns;
     timer_arm(&worker->timers, &fresh->timer, fits ? now_ns + pace_ns : fresh->due_ns);

@@ -103,7 +103,7 @@ static void judge_return(struct analysis *analysis, struct promised part,
                                              is_long_enough(found->last, within_ms));
     bool waited = is_long_enough(found->before, within_ms);
 
-    if (found->unknown == NULL)
+    if (found->unknown == NULL && (!faultless || time.was_normal || time.ns > 0))
         put_numbers(findings->result, "ms", in_ms(time.ns), within_ms,
                     in_ms(time.error_ns + time.ns - time.least_ns));
     if (was_poor_before(found, part.before, within_ms, missed) || (faultless && missed))
