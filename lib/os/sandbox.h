@@ -2,13 +2,17 @@
 /*
  * A place in which a program sees the files of another process, and can change nothing. It has
  * private mount, PID, IPC and network namespaces. Each mount is the lower layer of an overlay, so
- * writes go to memory, and no socket or FIFO leads outside. /dev has only harmless devices, and
- * /sys is empty. All of it ends with the program. Set `sandbox` in a process_spec to use it.
+ * writes go to memory, and no socket or FIFO leads outside. Network and FUSE file systems are bound
+ * read-only instead. /dev has only harmless devices, and /sys is empty. All of it ends with the
+ * program. Set `sandbox` in a process_spec to use it.
  */
 #ifndef ORDEAL_LIB_OS_SANDBOX_H
 #define ORDEAL_LIB_OS_SANDBOX_H
 
 #include <sys/types.h>
+
+/* Inside, this file has a line for each mount point whose files are missing there. */
+#define SANDBOX_NOT_SHOWN "/dev/not-shown"
 
 struct sandbox {
     bool network; /* it keeps that of the process */
