@@ -190,7 +190,10 @@ static void hidden_failure(const struct audit *audit)
     if (trial->hides_failure)
         audit_found(audit, "archive_command reports success when the archiver fails");
     else if (trial->untried != NULL)
-        audit_unchecked(audit, "archive_command could not be tried: %s", trial->untried);
+        audit_unchecked(audit,
+                        "archive_command could not be tried: %s; `ordeal run each-member` shows "
+                        "whether its WAL arrives",
+                        trial->untried);
 }
 
 static bool promises_outage(const struct facts *facts)

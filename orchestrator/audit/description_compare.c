@@ -159,10 +159,10 @@ static void compare_fact(struct member_comparison *self, const char *path, const
     const char *was_text = member_value_text(arena, was), *is_text = member_value_text(arena, is);
     bool look_alike = strcmp(was_text, is_text) == 0;
 
-    if ((was == NULL && values_has(before, name)) || is_within(path, self->skipped) ||
+    if (!member_knows(before, name) || is_within(path, self->skipped) ||
         (was != NULL && is != NULL && strcmp(was, is) == 0))
         return;
-    if (is == NULL && values_has(now, name)) {
+    if (!member_knows(now, name)) {
         json_array_append_new(self->unknown, json_string(path));
         return;
     }

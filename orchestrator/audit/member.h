@@ -58,6 +58,10 @@ struct member_kind {
     const char *fix;    /* NULL: the rule's */
 };
 
+/* The trial of its archive_command has not shown which program archives. */
+bool member_archiver_is_unknown(struct values description);
+/* False if the fact could not be read. Otherwise it has a value, or is at its default. */
+bool member_knows(struct values description, const char *name);
 /* Never NULL. `value` is NULL if the fact is absent. */
 const struct member_kind *member_kind_of(const char *name, const char *value);
 /* "work_mem", "library pg_trgm" */

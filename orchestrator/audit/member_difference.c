@@ -6,6 +6,7 @@
 
 #include "lib/base/buffer.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "orchestrator/audit/member.h"
 
@@ -44,10 +45,7 @@ static const struct member_kind kinds[] = {
      "Give it the archive_mode and archive_command of the other members."},
     {"archive.program", "* that cannot *", TRAIT_WRONG, TAKEOVER_UNSAFE, "no WAL would be archived",
      "Install the archiver on that member."},
-    /* So does scp, for lack of a network. It counts where other members get further. */
-    {"archive.program", "* that fails *", 0, TAKEOVER_UNSAFE,
-     "WAL would not reach the same archive",
-     "Give it the files that archive_command needs, such as the directory of envdir."},
+    {"archive.program", "unknown", .traits = TRAIT_OWN},
     {"archive.content", "unreadable", TRAIT_WRONG | TRAIT_UNSURE, TAKEOVER_UNSAFE,
      "no WAL would be archived", OTHER_ARCHIVE},
     {"archive.content", "empty", TRAIT_WRONG | TRAIT_UNSURE, TAKEOVER_UNSAFE,
@@ -122,12 +120,30 @@ const struct member_kind *member_kind_of(const char *name, const char *value)
     return kind;
 }
 
-/* ---- for people ---- */
-
 static bool is_of(const char *name, const char *kind)
 {
     return strncmp(name, kind, strlen(kind)) == 0 && name[strlen(kind)] == '.';
 }
+
+/* Certificates of earlier releases also have the second text. */
+bool member_archiver_is_unknown(struct values description)
+{
+    const char *program = values_text(description, "archive.program");
+
+    return text_equals(program, "unknown") ||
+           text_equals(program, "a command that fails before it calls an archiver");
+}
+
+bool member_knows(struct values description, const char *name)
+{
+    if (is_of(name, "archive") && member_archiver_is_unknown(description))
+        return false;
+    if (values_has(description, name))
+        return values_text(description, name) != NULL;
+    return !is_of(name, "archive") || !values_has(description, "archive.settings");
+}
+
+/* ---- for people ---- */
 
 const char *member_label(struct arena *arena, const char *name)
 {

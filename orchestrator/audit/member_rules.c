@@ -69,7 +69,7 @@ static size_t group_of(const struct comparison *self, const struct leader *one,
     return count;
 }
 
-/* The value that is not wrong in itself, and that most members have, or else the primary. */
+/* The value that is neither wrong nor unknown, and that most members have, or else the primary. */
 static const struct leader *reference_of(const struct comparison *self, const char *name)
 {
     const struct leader *best = NULL;
@@ -80,7 +80,10 @@ static const struct leader *reference_of(const struct comparison *self, const ch
         const char *names = NULL;
         size_t rank = (traits & TRAIT_PRIMARY) != 0 ? 1 : 2 * group_of(self, leader, &names);
 
-        rank += leader->primary + ((traits & TRAIT_WRONG) == 0 ? 4 * self->count : 0);
+        rank += leader->primary + ((traits & TRAIT_WRONG) != 0 ? 0
+                                   : (traits & TRAIT_OWN) != 0 ? 4
+                                                               : 8) *
+                                      self->count;
         if (leader->known && rank > best_rank) {
             best = leader;
             best_rank = rank;
@@ -97,6 +100,8 @@ static bool follows_from_program(const char *name, const struct leader *leader,
     const char *usual = values_text(reference->description, "archive.program");
 
     return own != NULL && usual != NULL && strcmp(own, usual) != 0 &&
+           !member_archiver_is_unknown(leader->description) &&
+           !member_archiver_is_unknown(reference->description) &&
            strcmp(name, "archive.program") != 0 &&
            (strncmp(name, "archive.", strlen("archive.")) == 0 ||
             strncmp(name, "settings.archive_", strlen("settings.archive_")) == 0);
@@ -131,7 +136,7 @@ static void compare_fact(const struct comparison *self, const char *name)
     EACH (leader, *self) {
         leader->value = member_general_value(
             self->arena, name, values_text(leader->description, name), self->own_words, false);
-        leader->known = leader->value != NULL || !values_has(leader->description, name);
+        leader->known = leader->value != NULL || member_knows(leader->description, name);
     }
     const struct leader *reference = reference_of(self, name);
     EACH (leader, *self) {

@@ -14,6 +14,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/path.h"
 #include "lib/base/redact.h"
+#include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/pg/archive_command.h"
 #include "lib/pg/archiver_query.h"
@@ -24,12 +25,17 @@ enum { NOT_EXECUTABLE = 126, NOT_FOUND = 127 }; /* exit codes of the shell */
 
 static const char command_query[] =
     "SELECT current_setting('archive_mode'), current_setting('archive_command'),"
-    " coalesce(current_setting('archive_library', true), '')";
+    " coalesce(current_setting('archive_library', true), ''),"
+    " coalesce(last_archived_time > greatest(last_failed_time, pg_conf_load_time()), false)"
+    " AND (NOT pg_is_in_recovery() OR current_setting('archive_mode') = 'always')"
+    " FROM pg_stat_archiver";
 
 struct asking {
     struct arena *arena;
     const struct session *session;
     struct command_trial trial;
+    bool archives; /* the server's last attempt has succeeded, with the present configuration */
+    bool doubted;  /* the sandbox may have spoiled an answer of the archiver */
 };
 
 static bool is_archiver(const struct asking *self, const char *pattern)
@@ -39,8 +45,7 @@ static bool is_archiver(const struct asking *self, const char *pattern)
 }
 
 /* Runs the archiver with those of the call's options that match, and then with `words`. */
-static bool ask(const struct asking *self, const char *options, const char *words,
-                const char **ret_text)
+static bool ask(struct asking *self, const char *options, const char *words, const char **ret_text)
 {
     struct texts arguments = {0};
     bool kept = false; /* an option's value may be the next argument */
@@ -54,7 +59,8 @@ static bool ask(const struct asking *self, const char *options, const char *word
     }
     for (char *rest = arena_strdup(self->arena, words), *word; (word = strsep(&rest, " ")) != NULL;)
         LIST_ADD(self->arena, arguments, word);
-    return command_trial_ask(self->arena, self->session, &self->trial, arguments, ret_text);
+    return command_trial_ask(self->arena, self->session, &self->trial, arguments, ret_text,
+                             &self->doubted);
 }
 
 /* The first group of each match is a key, and the last one its value. */
@@ -99,7 +105,7 @@ static const char *content_of(struct arena *arena, const char *text)
 
 /* ---- the archivers ---- */
 
-static const char *ask_wal_g(const struct asking *self, json_t **ret_settings)
+static const char *ask_wal_g(struct asking *self, json_t **ret_settings)
 {
     static const char options[] = "!(--walg-log-*)"; /* those would override Ordeal's variables */
     const char *text = NULL;
@@ -113,7 +119,7 @@ static const char *ask_wal_g(const struct asking *self, json_t **ret_settings)
 }
 
 /* The options that are not at their default; NULL if pgBackRest rejects its configuration. */
-static json_t *pgbackrest_options(const struct asking *self, const char *options, const char *words)
+static json_t *pgbackrest_options(struct asking *self, const char *options, const char *words)
 {
     const char *text = NULL;
 
@@ -123,7 +129,7 @@ static json_t *pgbackrest_options(const struct asking *self, const char *options
                : NULL;
 }
 
-static const char *ask_pgbackrest(const struct asking *self, json_t **ret_settings)
+static const char *ask_pgbackrest(struct asking *self, json_t **ret_settings)
 {
     static const char of_info[] = "--?(no-|reset-)@(stanza|config|repo[0-9-])*";
     const json_t *seen = pgbackrest_options(self, of_info, "help info");
@@ -144,8 +150,8 @@ static const char *ask_pgbackrest(const struct asking *self, json_t **ret_settin
 struct opt_int archiver_queue_max(const struct session *session, const char *command)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const struct asking self = {arena, session,
-                                command_trial_run(arena, session, command, STAND_IN_ENDS_TRIAL)};
+    struct asking self = {arena, session,
+                          .trial = command_trial_run(arena, session, command, STAND_IN_ENDS_TRIAL)};
     const json_t *options = is_archiver(&self, "pgbackrest")
                                 ? pgbackrest_options(&self, "*", "help archive-push")
                                 : NULL;
@@ -189,7 +195,7 @@ static const char *setting_fact(const struct describing *self, const struct comm
                : describe_hidden(self, value);
 }
 
-static void describe_called(const struct describing *self, const struct asking *asking)
+static void describe_called(const struct describing *self, struct asking *asking)
 {
     bool wal_g = is_archiver(asking, "wal-g*");
     json_t *settings = NULL;
@@ -199,14 +205,13 @@ static void describe_called(const struct describing *self, const struct asking *
         describe_set(self, "archive", "content", NULL);
         return;
     }
-    describe_set(self, "archive", "content",
-                 (wal_g ? ask_wal_g : ask_pgbackrest)(asking, &settings));
+    const char *content = (wal_g ? ask_wal_g : ask_pgbackrest)(asking, &settings);
+    bool doubted = asking->doubted || asking->archives;
+    bool sees_nothing = text_equals(content, "unreadable") || text_equals(content, "empty");
+    describe_set(self, "archive", "content", sees_nothing && doubted ? NULL : content);
     /* WAL-G also prints its defaults. An absent key would read as "not set". */
-    if (wal_g && json_object_size(settings) == 0) {
+    if (json_object_size(settings) == 0 && (wal_g || doubted))
         describe_set(self, "archive", "settings", NULL);
-        describe_set(self, "archive", "WALG_LIBSODIUM_KEY", NULL);
-        describe_set(self, "archive", "WALG_PGP_KEY", NULL);
-    }
     EACH_KEY (name, (struct values){settings})
         describe_set(self, "archive", name,
                      setting_fact(self, &asking->trial, name, json_text(settings, name, "")));
@@ -216,38 +221,65 @@ static void describe_called(const struct describing *self, const struct asking *
                  told ? arena_strndup(self->arena, text, strspn(text, "0123456789.")) : NULL);
 }
 
-/* A command that fails even if the archiver succeeds, as for lack of a network, shows nothing. */
-static const char *why_untried(const struct asking *self, const char *command)
+/* ---- the outcome ---- */
+
+static const char *doubt_or(const struct command_trial *trial, const char *otherwise)
 {
-    if (self->trial.problem != NULL)
-        return self->trial.problem;
-    if (self->trial.argv.count == 0)
-        return "in its trial, it did not call WAL-G, pgBackRest or Barman";
-    if (self->trial.calls_differ)
-        return "in its trial, it called archivers in more than one way";
-    if (self->trial.exit_code != 0 &&
-        command_trial_run(self->arena, self->session, command, STAND_IN_SUCCEEDS).exit_code != 0)
-        return "in its trial, it fails even if the archiver succeeds";
-    return NULL;
+    return trial->doubt != NULL ? trial->doubt : otherwise;
+}
+
+static bool hides_failure(const struct command_trial *trial, int failing_call)
+{
+    return trial->calls >= failing_call && trial->exit_code == 0;
+}
+
+/*
+ * Unsound: the stand-in has failed, and the command has succeeded. Sound: the command has one way
+ * to call the archiver, and has ended as the stand-in did, both in failure and in success.
+ */
+static struct archive_command_trial outcome_of(const struct asking *self, const char *command)
+{
+    static const char several[] = "it calls archivers in more than one way";
+    const struct command_trial *failing = &self->trial;
+
+    if (hides_failure(failing, STAND_IN_FAILS))
+        return (struct archive_command_trial){.hides_failure = true};
+    if (failing->calls == 0 || failing->exit_code < 0)
+        return (struct archive_command_trial){
+            .untried =
+                doubt_or(failing, "in the sandbox, it did not call WAL-G, pgBackRest or Barman")};
+    const struct command_trial working =
+        command_trial_run(self->arena, self->session, command, STAND_IN_SUCCEEDS);
+    if (working.exit_code != 0 || working.calls == 0)
+        return (struct archive_command_trial){
+            .untried =
+                doubt_or(&working, "in the sandbox, it fails even if the archiver succeeds")};
+    if (working.calls == 1)
+        return (struct archive_command_trial){.untried = failing->calls_differ ? several : NULL};
+    const struct command_trial last =
+        command_trial_run(self->arena, self->session, command, working.calls);
+    return hides_failure(&last, working.calls)
+               ? (struct archive_command_trial){.hides_failure = true}
+               : (struct archive_command_trial){.untried = several};
 }
 
 /* Returns the fact `program`. */
-static const char *try_command(const struct describing *self, const char *command,
+static const char *try_command(const struct describing *self, const char *command, bool archives,
                                struct archive_command_trial *outcome)
 {
-    const struct asking asking = {
-        self->arena, self->session,
-        command_trial_run(self->arena, self->session, command, STAND_IN_FAILS)};
-    int code = asking.trial.exit_code;
+    struct asking asking = {self->arena, self->session,
+                            command_trial_run(self->arena, self->session, command, STAND_IN_FAILS),
+                            .archives = archives};
+    const struct command_trial *trial = &asking.trial;
 
-    if (asking.trial.argv.count == 0 && (code == NOT_EXECUTABLE || code == NOT_FOUND))
+    if (trial->argv.count == 0 && trial->doubt == NULL && !archives &&
+        (trial->exit_code == NOT_EXECUTABLE || trial->exit_code == NOT_FOUND))
         return "a program that cannot be run";
-    outcome->untried = why_untried(&asking, command);
-    if (asking.trial.argv.count == 0)
-        return code > 0 ? "a command that fails before it calls an archiver" : "unknown";
-    outcome->hides_failure = code == 0;
+    *outcome = outcome_of(&asking, command);
+    if (trial->argv.count == 0)
+        return "unknown";
     describe_called(self, &asking);
-    return path_base(asking.trial.argv.items[0]);
+    return path_base(trial->argv.items[0]);
 }
 
 enum status describe_archiver(const struct describing *self, struct archive_command_trial *outcome,
@@ -258,18 +290,19 @@ enum status describe_archiver(const struct describing *self, struct archive_comm
     TRY(pg_query(self->connection, command_query, self->deadline_ns, &rows, err));
     const char *command = roles_value(&self->roles, "archive_command", PQgetvalue(rows, 0, 1));
     const char *program = roles_value(&self->roles, "archive_library", PQgetvalue(rows, 0, 2));
+    bool archives = strcmp(PQgetvalue(rows, 0, 3), "t") == 0;
     if (strcmp(PQgetvalue(rows, 0, 0), "off") == 0) {
         program = "none (archive_mode is off)";
     } else if (program[0] != '\0') {
         outcome->untried = "the server uses an archive_library";
-        if (describe_lacks_library(self, program))
+        if (!archives && describe_lacks_library(self, program))
             program = arena_printf(self->arena, "%s, a library that cannot be loaded", program);
     } else if (command[0] == '\0') {
         program = "none (archive_command is empty)";
     } else if (archive_command_discards(command)) {
         program = arena_printf(self->arena, "none (archive_command is '%s')", command);
     } else {
-        program = try_command(self, command, outcome);
+        program = try_command(self, command, archives, outcome);
     }
     describe_set(self, "archive", "program", program);
     return STATUS_OK;

@@ -121,6 +121,30 @@ START_TEST(an_archive_for_each_member_is_an_error)
 }
 END_TEST
 
+START_TEST(a_trial_without_a_result_is_no_difference)
+{
+    has(PRIMARY, "archive.program", "unknown");
+    for (size_t i = STANDBY; i < CLIENT; i++)
+        answer(i, FACT_MEMBER,
+               "{'facts': {'archive.program': 'wal-g', 'archive.version': '3', 'archive.content': "
+               "'the base backups a to b'}}");
+    ck_assert_str_eq(found(), "none");
+    has(STANDBY, "archive.content", "empty");
+    ck_assert_str_eq(
+        found(),
+        "member-unsafe n2: what the archiver sees is empty, but the base backups a to b on n3");
+}
+END_TEST
+
+START_TEST(no_command_differs_from_one_that_was_not_checked)
+{
+    all_have("archive.program", "unknown");
+    ck_assert_str_eq(found(), "none");
+    has(STANDBY, "archive.program", "none (archive_mode is off)");
+    ck_assert_ptr_nonnull(strstr(found(), "member-unsafe n2: the archiver's program is none"));
+}
+END_TEST
+
 START_TEST(a_hidden_value_is_compared_and_not_shown)
 {
     all_have("settings.archive_command", "[hidden 0123]");
@@ -417,6 +441,8 @@ TEST_MAIN("member rules", 20, setup, teardown, the_member_that_differs_from_most
           what_must_differ_is_no_finding, a_member_that_is_never_promoted_may_differ,
           a_wrong_value_is_blamed_even_if_most_have_it,
           the_primary_decides_about_collations_and_limits, an_archive_for_each_member_is_an_error,
+          a_trial_without_a_result_is_no_difference,
+          no_command_differs_from_one_that_was_not_checked,
           a_hidden_value_is_compared_and_not_shown, what_could_not_be_read_is_no_difference,
           only_a_refused_replication_login_is_an_error,
           the_application_must_log_in_wherever_it_can_be_tried,
