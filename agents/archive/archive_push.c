@@ -7,6 +7,7 @@
 #include "agents/archive/archive_methods.h"
 #include "agents/postgres/copy/pending_wal.h"
 #include "agents/postgres/postgres_local.h"
+#include "agents/postgres/postgres_stopped.h"
 #include "lib/base/owned.h"
 #include "lib/os/work.h"
 #include "lib/pg/pg_entries.h"
@@ -32,6 +33,13 @@ static bool is_complete(const struct session *session, const char *name)
             wal_segment_check(name, content, bytes, &segment, NULL) == STATUS_OK);
 }
 
+/* Patroni can give a member its archive_command only while it is the primary. */
+static bool has_command(struct arena *arena, const struct method_call *call)
+{
+    return postgres_stopped_setting(arena, call->session, "archive_command",
+                                    call->deadline_ns)[0] != '\0';
+}
+
 enum status archive_push(const struct method_call *call, json_t **ret_result, struct error *err)
 {
     const struct archive_push_request *request = call->request;
@@ -49,8 +57,11 @@ enum status archive_push(const struct method_call *call, json_t **ret_result, st
     EACH (name, request->names) {
         if (!is_complete(call->session, *name))
             continue;
-        if (!pending_wal_push(call->session, push, *name, call->deadline_ns))
+        if (!pending_wal_push(call->session, push, *name, call->deadline_ns)) {
+            if (pushed.count == 0 && has_command(arena, call))
+                return error_set(err, STATUS_FAILED, "archive_command fails or hangs on %s", *name);
             break;
+        }
         LIST_ADD(arena, pushed, *name);
         work_reached((int64_t) pushed.count);
     }

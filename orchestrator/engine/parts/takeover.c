@@ -4,6 +4,10 @@
  * is known against it. With the check `members`, no switchover leads to a member that would do
  * harm, and whichever member is the primary after a `pause: until-healthy` is tried. A member
  * that was erased is examined again after its rebuild.
+ *
+ * A primary that cannot archive holds up its own shutdown, and no successor archives its WAL. So a
+ * standby that the audit could not check must first archive a segment again. If a member fails only
+ * as the primary, the first primary archives that member's WAL in its place.
  */
 #include <string.h>
 
@@ -16,8 +20,21 @@
 #include "orchestrator/engine/parts/user_loads.h"
 #include "orchestrator/scenario/data_risk.h"
 
+enum { PUSH_MS = 90000 };   /* the agent gives up on a file after 60 s */
+enum { PROMPT_MS = 20000 }; /* for the three attempts that a shutdown waits for */
+
+/* What is left to archive of a turn in which the primary did not. */
+struct owed_wal {
+    const char *node; /* NULL: nothing */
+    uint32_t timeline;
+    uint64_t lsn;
+    bool history;
+};
+
 struct takeover_run {
     struct texts unsafe;
+    struct texts unproven; /* members whose archive_command or archive was not checked */
+    struct owed_wal owed;
     struct audit_findings known; /* before the run */
     uint32_t tried_timeline;
     bool archives;
@@ -74,8 +91,15 @@ static void takeover_check(struct engine *engine, struct facts *facts)
             report_finding(engine, finding);
     for (size_t i = 0; takeover_is_checked(engine) && i < facts->state.count; i++) {
         const struct topology_node *node = facts->state.members[i].node;
+        const struct node_facts *of = &facts->nodes[node - engine->topology->nodes];
+        const struct values description = member_description(facts, of);
+        const struct postgres_describe_reply *reply =
+            REPLY_OF(engine->arena, postgres_describe, of->facts[FACT_MEMBER].json);
 
-        if (member_description(facts, &facts->nodes[node - engine->topology->nodes]).json == NULL)
+        if (reply == NULL || !member_knows(description, "archive.content") ||
+            (reply->archive_command != NULL && reply->archive_command->untried != NULL))
+            LIST_ADD(engine->arena, state_of(engine)->unproven, node->name);
+        if (description.json == NULL)
             preflight_warn(engine, "member-not-compared", node->name,
                            "the member was not compared with the others before its promotion",
                            "See `ordeal doctor`.");
@@ -124,7 +148,114 @@ const char *takeover_obstacle(const struct step_run *run, const struct target_sc
     return NULL;
 }
 
-/* ---- after it ---- */
+/* ---- members that cannot archive ---- */
+
+/* STATUS_FAILED: the member's archive_command has failed. Any other error shows nothing. */
+static enum status push(struct engine *engine, const struct topology_node *node, const char *name)
+{
+    const struct archive_push_reply *reply = NULL;
+    struct texts names = {0};
+
+    LIST_ADD(engine->arena, names, name);
+    TRY(CLUSTER_CALL(engine->arena, engine->cluster, node->name, archive_push,
+                     PUSH_MS + ARCHIVE_ANSWER_MS, &reply, NULL, .run = engine->run, .names = names,
+                     .timeout_ms = KNOWN(PUSH_MS)));
+    return reply->pushed.count > 0 ? STATUS_OK : STATUS_NOT_FOUND;
+}
+
+/* A command may refuse a file that the archive has, so the primary's must accept the same one. */
+static void try_standbys(struct engine *engine, const struct ha_member *primary)
+{
+    char segment[WAL_NAME_SIZE];
+
+    archive_name_at(primary, primary->lsn, segment);
+    EACH (name, state_of(engine)->unproven) {
+        const struct topology_node *node = topology_node(engine->topology, *name);
+
+        if (node == primary->node || is_unsafe(engine, node) ||
+            !ha_is_candidate(ha_member_of(engine->method.at_start, node)) ||
+            healthy_await(engine, deadline_in_ms(PUSH_MS), &(struct error){0}) != STATUS_OK ||
+            push(engine, node, segment) != STATUS_FAILED ||
+            push(engine, primary->node, segment) != STATUS_OK)
+            continue;
+        JOURNAL(engine->journal, member_unfit, .node = node->name, .finding = "member-unsafe",
+                .unsafe = true,
+                .text = arena_printf(engine->arena,
+                                     "its archive_command fails or hangs on %s, unlike that of %s; "
+                                     "after a failover to it, no WAL would be archived",
+                                     segment, primary->node->name),
+                .fix = "The log of its agent has the command's error.");
+        LIST_ADD(engine->arena, state_of(engine)->unsafe, node->name);
+    }
+}
+
+/* Both during that turn and after it, since a checkpoint may remove what a standby has received. */
+static void push_owed(struct engine *engine, const struct ha_member *primary)
+{
+    struct owed_wal *owed = &state_of(engine)->owed;
+    const struct topology_node *first = engine->method.at_start->primary;
+    uint64_t bytes = archive_segment_bytes(primary);
+    bool is_over = primary->timeline != owed->timeline;
+    char name[WAL_NAME_SIZE];
+
+    if (owed->node == NULL)
+        return;
+    const char *history = arena_printf(engine->arena, "%08X.history", (unsigned) owed->timeline);
+    owed->history = owed->history && push(engine, first, history) != STATUS_OK;
+    if (is_over && owed->history)
+        journal_warn(engine->journal, "%s has not archived %s; archive it, or take a base backup",
+                     owed->node, history);
+    for (; archive_timeline_at(primary, owed->lsn + bytes) == owed->timeline &&
+           owed->lsn <= primary->lsn;
+         owed->lsn += bytes) {
+        wal_name(owed->timeline, owed->lsn, bytes, name);
+        if (push(engine, first, name) == STATUS_OK) {
+            journal_note(engine->journal, "%s has archived %s for %s", first->name, name,
+                         owed->node);
+        } else if (is_over) {
+            journal_warn(engine->journal,
+                         "the archive may have a WAL gap from %s on, which neither %s nor %s has "
+                         "archived; take a base backup",
+                         name, owed->node, first->name);
+            break;
+        } else {
+            return;
+        }
+    }
+    if (is_over)
+        owed->node = NULL;
+}
+
+/* A shutdown ends all sessions, and then waits for archive_command. */
+static bool would_hang_at_shutdown(struct engine *engine, const struct ha_member *primary)
+{
+    int64_t prompt_ns = deadline_in_ms(PROMPT_MS);
+
+    if (archive_of(engine)->stalled_node == NULL)
+        return false;
+    (void) push(engine, primary->node, archive_of(engine)->stalled);
+    return deadline_passed(prompt_ns);
+}
+
+/* The first primary stays, since its backlog may be older than any WAL that a standby has. */
+static void make_up_for(struct engine *engine, const struct ha_member *primary)
+{
+    uint64_t lsn = 0;
+
+    if (primary->node == engine->method.at_start->primary) {
+        LIST_ADD(engine->arena, state_of(engine)->unsafe, primary->node->name);
+        return;
+    }
+    EACH (earlier, primary->server.history)
+        lsn = earlier->lsn;
+    state_of(engine)->owed = (struct owed_wal){primary->node->name, primary->timeline,
+                                               lsn - lsn % archive_segment_bytes(primary), true};
+    push_owed(engine, primary);
+    if (would_hang_at_shutdown(engine, primary))
+        LIST_ADD(engine->arena, state_of(engine)->unsafe, primary->node->name);
+}
+
+/* ---- after a switchover ---- */
 
 static enum status try_primary(struct engine *engine, const struct ha_member *primary,
                                struct error *err)
@@ -159,6 +290,11 @@ static enum status try_primary(struct engine *engine, const struct ha_member *pr
             .text = failure != NULL ? failure
                     : doubt != NULL ? doubt
                                     : worked);
+    if (archived == STATUS_FAILED)
+        make_up_for(engine, primary);
+    else if (archives && archived == STATUS_OK)
+        try_standbys(engine, primary);
+    state_of(engine)->unproven = (struct texts){0};
     return STATUS_OK;
 }
 
@@ -174,6 +310,7 @@ enum status takeover_try(struct engine *engine, const char *unhealthy, struct er
     if (primary == NULL || primary->timeline == state_of(engine)->tried_timeline)
         return STATUS_OK;
     state_of(engine)->tried_timeline = primary->timeline;
+    push_owed(engine, primary);
     if (unhealthy == NULL)
         return try_primary(engine, primary, err);
     JOURNAL(engine->journal, member_turn, .node = primary->node->name, .outcome = TURN_FAILED,

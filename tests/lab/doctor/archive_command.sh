@@ -121,7 +121,10 @@ case_no_program() {
     with_command 'no-such-archiver %p'
     finds "error member-unsafe n3: the archiver's program is a program that cannot be run"
     with_command ". $home/erased && $push %p"
-    finds "error member-unsafe n3: the archiver's program is a command that fails before it calls an archiver"
+    finds_no_error
+    each_member 1 cannot-archive
+    says 'members: n3: its archive_command fails or hangs on [0-9A-F]{24}, unlike that of n1'
+    was_never_primary n3 cannot-archive
     with_command ''
     set_on n3 "archive_library = 'walg_archive'"
     finds "error member-unsafe n3: the archiver's program is walg_archive, a library that cannot be loaded"

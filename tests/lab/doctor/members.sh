@@ -88,9 +88,11 @@ case_script_discards_wal() {
     local node
     node=$(a_standby)
     set_on "$node" "archive_command = 'test -f %p'"
-    finds "warning member-difference $node: the archiver's program is unknown, but wal-g"
+    finds "warning member-difference $node: archive_command, which may hold a secret, is not the same"
     each_member 1 script
     says "members: with $node as the primary, [0-9A-F]{24} counts as archived, but the cluster's archive lacks it; correct archive_command"
+    grep -qE "has archived [0-9A-F]{24} for $node" "$work/script/journal.ndjson" || fail "no member has filled in"
+    ! grep -E 'may have a WAL gap|has not archived' "$work/script/journal.ndjson" || fail "a gap is left"
     reset_on "$node" archive_command
 }
 
