@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "agents/host/host_facts.h"
+#include "agents/host/host_proxy.h"
 #include "faults/common/daemons.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -14,12 +15,13 @@
 #include "lib/protocol/protocol.h"
 #include "lib/rpc/keyed_hash.h"
 
-json_t *host_daemon_config(const char *program, int64_t deadline_ns)
+json_t *host_daemon_config(const char *program, const struct session *session, int64_t deadline_ns)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     OWNED_RESULT struct process_result result = {0};
     struct daemon_processes found = {0};
     struct daemon_config config = {.lines.items = schema_no_items};
+    struct proxy_sockets sockets = {0};
     struct unit unit;
 
     if (daemon_find(arena, program, &found, NULL) != STATUS_OK)
@@ -41,6 +43,10 @@ json_t *host_daemon_config(const char *program, int64_t deadline_ns)
                 keyed_hash(arena, config.digest != NULL ? config.digest : program, text);
         else if (text != NULL && strcmp(kind, program) == 0)
             LIST_ADD(arena, config.lines, utf8_repair(redact_text(arena, text, NULL)));
+        else if (text != NULL && (strcmp(kind, "stats") == 0 || strcmp(kind, "master") == 0))
+            *LIST_ADD(arena, sockets) = (struct proxy_socket){text, strcmp(kind, "master") == 0};
     }
+    if (strcmp(program, "haproxy") == 0 && session->endpoint_address != NULL)
+        config.state = host_proxy_state(arena, session, &found, sockets, deadline_ns);
     return JSON_FROM(daemon_config, &config);
 }

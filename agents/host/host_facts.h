@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "agents/core/session.h"
 #include "faults/disk/disk.h"
 #include "lib/protocol/protocol.h"
 
@@ -20,9 +21,9 @@ struct host_mount host_mount_facts(struct arena *arena, const char *root,
                                    const struct mount_entry *mount);
 /* Of the agent that this process belongs to. */
 json_t *host_boot_facts(const char *root, const char *state, pid_t pid);
-/* Of a DCS member on this host, or null. `mounts` are PostgreSQL's. */
 /* The daemon_config of "haproxy" or "etcd"; NULL if that does not run here, or cannot be read. */
-json_t *host_daemon_config(const char *program, int64_t deadline_ns);
+json_t *host_daemon_config(const char *program, const struct session *session, int64_t deadline_ns);
+/* Of a DCS member on this host, or null. `mounts` are PostgreSQL's. */
 json_t *host_dcs_facts(const struct mount_entry *mounts, size_t count);
 
 #endif

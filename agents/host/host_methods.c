@@ -59,8 +59,9 @@ static enum status node_facts(const struct method_call *call, json_t **ret_resul
     *ret_result = JSON_OF(node_facts_reply, .kernel = kernel_name(arena), .mounts = {count, facts});
     schema_with(*ret_result, "units", host_unit_facts(call->session));
     schema_with(*ret_result, "dcs", host_dcs_facts(mounts, count));
-    schema_with(*ret_result, "haproxy", host_daemon_config("haproxy", call->deadline_ns));
-    schema_with(*ret_result, "etcd", host_daemon_config("etcd", call->deadline_ns));
+    schema_with(*ret_result, "haproxy",
+                host_daemon_config("haproxy", call->session, call->deadline_ns));
+    schema_with(*ret_result, "etcd", host_daemon_config("etcd", call->session, call->deadline_ns));
     schema_with(*ret_result, "boot", host_boot_facts("", call->state_folder, getpid()));
     if (host_health_applies("", call->session))
         schema_with(*ret_result, "health", health_facts(arena, call->session));

@@ -205,15 +205,24 @@ static bool ask_for_tls(int fd, int timeout_ms)
            wait_for(fd, POLLIN, timeout_ms) && recv(fd, &answer, 1, 0) == 1;
 }
 
+enum status tcp_probe_open(struct tcp_probe *probe, int timeout_ms, int *ret_fd, struct error *err)
+{
+    OWNED_FD int fd = -1;
+
+    TRY(begin(probe, &fd, err));
+    if (fd >= 0 && wait_for(fd, POLLOUT, timeout_ms))
+        TRY(finish(probe, fd, err));
+    *ret_fd = probe->outcome == TCP_CONNECTED ? take_fd(&fd) : -1;
+    return STATUS_OK;
+}
+
 enum status tcp_probe_postgres(const char *address, int port, int timeout_ms,
                                enum tcp_outcome *ret_outcome, bool *ret_answered, struct error *err)
 {
     struct tcp_probe probe = {.address = address, .port = port};
     OWNED_FD int fd = -1;
 
-    TRY(begin(&probe, &fd, err));
-    if (fd >= 0 && wait_for(fd, POLLOUT, timeout_ms))
-        TRY(finish(&probe, fd, err));
+    TRY(tcp_probe_open(&probe, timeout_ms, &fd, err));
     *ret_outcome = probe.outcome;
     *ret_answered = probe.outcome == TCP_CONNECTED && ask_for_tls(fd, timeout_ms);
     return STATUS_OK;

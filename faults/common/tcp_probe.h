@@ -36,6 +36,8 @@ enum status tcp_probe_all(struct tcp_probe *probes, size_t count, int timeout_ms
                           struct error *err);
 enum status tcp_probe(const char *address, int port, int timeout_ms, enum tcp_outcome *ret_outcome,
                       struct error *err);
+/* Keeps the connection, which does not block. *ret_fd is -1 for any other outcome. */
+enum status tcp_probe_open(struct tcp_probe *probe, int timeout_ms, int *ret_fd, struct error *err);
 /*
  * Does a PostgreSQL answer there? Connects and asks whether TLS is on offer, which a postmaster
  * answers with one byte before any authentication. *ret_answered is false when the connection or

@@ -21,6 +21,7 @@ haproxy_file() { # FILE
         '' | '#'*) ;;
         *) [ -z "${with_secrets-}" ] || record secret "$keyword $rest" ;;
         esac
+        case ${with_secrets-}$keyword$rest in yesstatssocket*) record stats "${rest#socket}" ;; esac
     done <"$1"
 }
 
@@ -38,11 +39,15 @@ read_path() { # PID PATH FUNCTION: a file, or a directory of files named *.cfg
     set -f
 }
 
-haproxy() { # PID: a master and its workers have the same files
-    files=$(arguments_of "$1" | while IFS= read -r word; do
-        [ "${previous-}" != -f ] || printf '%s\n' "$word"
+option_values() { # PID OPTION
+    arguments_of "$1" | while IFS= read -r word; do
+        [ "${previous-}" != "$2" ] || printf '%s\n' "$word"
         previous=$word
-    done)
+    done
+}
+
+haproxy() { # PID: a master and its workers have the same files
+    files=$(option_values "$1" -f)
     case ${haproxies-} in *"<$files>"*) return 0 ;; esac
     haproxies="${haproxies-}<$files>"
     if ! in_container "$1" || container_is_rootful "$1"; then record daemon haproxy; fi
@@ -76,4 +81,5 @@ describe_haproxy() { # PID
     with_secrets=yes
     record haproxy "program $(cksum <"/proc/$1/exe" | cut -d ' ' -f 1)"
     haproxy "$1"
+    record master "$(option_values "$1" -S | head -n 1)"
 }

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/units.h"
 #include "lib/data/list.h"
@@ -10,8 +11,8 @@
 enum { DEFAULT_INTER_MS = 2000, DEFAULT_RISE = 2 };
 
 struct server_options {
-    bool check, disabled, weightless;
-    int64_t inter_ms, fastinter_ms, rise;
+    bool check;
+    int64_t inter_ms, downinter_ms, fastinter_ms, rise;
 };
 
 static const struct server_options built_in = {.inter_ms = DEFAULT_INTER_MS, .rise = DEFAULT_RISE};
@@ -47,10 +48,8 @@ static void read_options(const struct texts *words, struct server_options *optio
 
         if (strcmp(word, "check") == 0 || strcmp(word, "no-check") == 0)
             options->check = word[0] == 'c';
-        else if (strcmp(word, "disabled") == 0 || strcmp(word, "enabled") == 0)
-            options->disabled = word[0] == 'd';
-        else if (strcmp(word, "weight") == 0)
-            options->weightless = strcmp(value, "0") == 0;
+        else if (strcmp(word, "downinter") == 0)
+            options->downinter_ms = milliseconds(value);
         else if (strcmp(word, "inter") == 0)
             options->inter_ms = milliseconds(value);
         else if (strcmp(word, "fastinter") == 0)
@@ -58,49 +57,6 @@ static void read_options(const struct texts *words, struct server_options *optio
         else if (strcmp(word, "rise") == 0)
             options->rise = strtol(value, NULL, 10);
     }
-}
-
-/* "*:5000", "10.0.0.1:5000,:::5000" or ":5000-5010" */
-static bool binds(struct arena *arena, const char *addresses, int64_t port)
-{
-    struct texts list = texts_words(arena, addresses, ",");
-
-    for (size_t i = 0; i < list.count; i++) {
-        const char *colon = strrchr(list.items[i], ':');
-        char *end = NULL;
-
-        if (colon == NULL)
-            continue;
-        long first = strtol(colon + 1, &end, 10);
-        if (port >= first && port <= (*end == '-' ? strtol(end + 1, NULL, 10) : first))
-            return true;
-    }
-    return false;
-}
-
-/* The name of the section that has the servers behind the port, or NULL. */
-static const char *find_backend(struct arena *arena, const struct texts *lines, int64_t port)
-{
-    const char *backend = NULL;
-    bool bound = false;
-
-    for (size_t i = 0; i < lines->count; i++) {
-        struct texts words = texts_words(arena, lines->items[i], " \t");
-        const char *keyword = texts_at(words, 0);
-
-        if (starts_section(arena, keyword) && bound)
-            break;
-        if (starts_section(arena, keyword) || strcmp(keyword, "default_backend") == 0)
-            backend = texts_at(words, 1);
-        else if (strcmp(keyword, "bind") == 0)
-            bound = bound || binds(arena, texts_at(words, 1), port);
-    }
-    return bound ? backend : NULL;
-}
-
-static int64_t larger(int64_t one, int64_t other)
-{
-    return one > other ? one : other;
 }
 
 /* "10.0.0.1:5432", "ipv4@pg-01" or "[::1]:5432" */
@@ -112,28 +68,69 @@ static const char *host_of(struct arena *arena, const char *address)
     return end != NULL ? arena_strndup(arena, start, (size_t) (end - start)) : start;
 }
 
+/* How well "*:5000" or "10.0.0.1:5000-5010" fits the endpoint. The kernel has the same order. */
+enum fit { OTHER_PORT, OTHER_ADDRESS, ANY_ADDRESS, SAME_ADDRESS };
+
+static enum fit fit_of(struct arena *arena, const char *bound, const char *address, int64_t port)
+{
+    const char *colon = strrchr(bound, ':'), *host = host_of(arena, bound);
+    char *end = NULL;
+
+    if (colon == NULL)
+        return OTHER_PORT;
+    long first = strtol(colon + 1, &end, 10);
+    if (port < first || port > (*end == '-' ? strtol(end + 1, NULL, 10) : first))
+        return OTHER_PORT;
+    if (address != NULL && strcmp(host, address) == 0)
+        return SAME_ADDRESS;
+    return host[strspn(host, "*0.:")] == '\0' ? ANY_ADDRESS : OTHER_ADDRESS;
+}
+
+static const char *find_backend(struct arena *arena, const struct texts *lines, const char *address,
+                                int64_t port)
+{
+    const char *backend = NULL, *found = NULL;
+    enum fit fit = OTHER_PORT, best = OTHER_PORT;
+
+    for (size_t i = 0; i <= lines->count; i++) {
+        const struct texts words = texts_words(arena, texts_at(*lines, i), " \t,");
+        const char *keyword = texts_at(words, 0);
+
+        if (i == lines->count || starts_section(arena, keyword)) {
+            if (fit >= best)
+                found = fit > best || text_equals(found, backend) ? backend : NULL;
+            best = MAX(best, fit);
+            fit = OTHER_PORT;
+        }
+        if (starts_section(arena, keyword) || strcmp(keyword, "default_backend") == 0)
+            backend = texts_at(words, 1);
+        for (size_t j = 1; strcmp(keyword, "bind") == 0 && j < words.count; j++)
+            fit = MAX(fit, fit_of(arena, words.items[j], address, port));
+    }
+    return best != OTHER_PORT ? found : NULL;
+}
+
 static void add_server(struct arena *arena, struct haproxy_checks *checks,
                        const struct texts *words, struct server_options options)
 {
     bool is_template = strcmp(texts_at(*words, 0), "server") != 0;
 
     read_options(words, &options);
-    texts_include(arena,
-                  options.disabled || options.weightless ? &checks->disabled : &checks->hosts,
-                  host_of(arena, texts_at(*words, is_template ? 3 : 2)));
+    texts_include(arena, &checks->hosts, host_of(arena, texts_at(*words, is_template ? 3 : 2)));
     if (!options.check || options.inter_ms == 0)
         return;
-    checks->inter_ms = larger(checks->inter_ms, options.inter_ms);
-    checks->fastinter_ms = larger(
-        checks->fastinter_ms, options.fastinter_ms != 0 ? options.fastinter_ms : options.inter_ms);
-    checks->rise = larger(checks->rise, larger(options.rise, 1));
+    checks->inter_ms =
+        MAX(checks->inter_ms, options.downinter_ms != 0 ? options.downinter_ms : options.inter_ms);
+    checks->fastinter_ms = MAX(checks->fastinter_ms,
+                               options.fastinter_ms != 0 ? options.fastinter_ms : options.inter_ms);
+    checks->rise = MAX(checks->rise, MAX(options.rise, 1));
 }
 
 struct haproxy_checks haproxy_checks_read(struct arena *arena, const struct texts *lines,
-                                          int64_t port)
+                                          const char *address, int64_t port)
 {
-    const char *backend = find_backend(arena, lines, port);
-    struct haproxy_checks checks = {0};
+    const char *backend = find_backend(arena, lines, address, port);
+    struct haproxy_checks checks = {.backend = backend};
     struct server_options defaults = built_in, options = built_in;
     bool in_defaults = false, in_backend = false;
 

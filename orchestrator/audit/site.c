@@ -228,66 +228,149 @@ static bool same_host_name(const char *host, const char *name)
            strncasecmp(host, name, length) == 0;
 }
 
-static bool is_host_of(const char *host, const struct topology_node *node)
+static bool is_server_of(const struct proxy_server *server, const struct topology_node *node)
 {
+    const char *host = server->host;
+
+    if (server->node != NULL)
+        return strcmp(server->node, node->name) == 0;
     return strcmp(host, node->address) == 0 || same_host_name(host, node->address) ||
            same_host_name(host, node->name) || same_host_name(host, node->application_name);
 }
 
-/* A server of the proxy that is no member's, as far as the topology shows; or NULL. */
-static const char *unknown_host(const struct ha_state *state, const struct texts *hosts)
+struct backend {
+    size_t count;
+    struct proxy_server *items;
+};
+
+static struct backend running_backend(struct arena *arena, const struct proxy_state *state,
+                                      const char *name)
 {
-    for (size_t i = 0; i < hosts->count; i++) {
+    struct backend backend = {0};
+
+    EACH (server, state->servers)
+        if (text_equals(server->backend, name))
+            *LIST_ADD(arena, backend) = *server;
+    return backend;
+}
+
+/* A server that is no member's, as far as the topology shows; or NULL. */
+static const char *unknown_host(const struct ha_state *state, struct backend backend)
+{
+    EACH (server, backend) {
         bool known = false;
 
-        for (size_t j = 0; j < state->count; j++)
-            known = known || is_host_of(hosts->items[i], state->members[j].node);
+        for (size_t i = 0; i < state->count; i++)
+            known = known || is_server_of(server, state->members[i].node);
         if (!known)
-            return hosts->items[i];
+            return server->host;
     }
     return NULL;
 }
 
-static void check_route(const struct audit *audit, const struct ha_member *member,
-                        const struct haproxy_checks *backend)
+/* Otherwise it may be the backend of another service, which need not have all members. */
+static bool has_primary(const struct ha_state *state, struct backend backend, bool must_be_up)
 {
-    const char *unknown = unknown_host(&audit->facts->state, &backend->hosts);
+    EACH (server, backend)
+        if (state->primary != NULL && is_server_of(server, state->primary) &&
+            (server->up || !must_be_up))
+            return true;
+    return false;
+}
 
-    for (size_t i = 0; i < backend->hosts.count; i++)
-        if (is_host_of(backend->hosts.items[i], member->node))
-            return;
-    if (unknown != NULL)
-        audit_unchecked(audit, "no server of HAProxy has the address of %s, but %s may be it",
-                        member->node->name, unknown);
-    else
-        audit_found_with(audit, member->node, NULL,
-                         "HAProxy on %s never routes to it; with it as the primary, no client "
-                         "could write through port %" PRId64,
-                         audit->node->name, audit->topology->endpoint.port);
+/* Why the member would get no connections as the primary, or NULL. Sets *ret_doubt if unknown. */
+static const char *route_obstacle(const struct facts *facts, struct backend backend,
+                                  const struct ha_member *member, const char **ret_doubt)
+{
+    const char *unknown = unknown_host(&facts->state, backend), *doubt = NULL;
+    const char *obstacle = "it has no server for it";
+
+    if (!member_may_lead(member))
+        return NULL;
+    EACH (server, backend) {
+        if (!is_server_of(server, member->node))
+            continue;
+        if (server->obstacle == NULL && server->doubt == NULL)
+            return NULL;
+        *(server->obstacle != NULL && member->running ? &obstacle : &doubt) =
+            arena_printf(facts->arena, "server %s/%s %s", server->backend, server->name,
+                         server->obstacle != NULL ? server->obstacle : server->doubt);
+    }
+    if (doubt == NULL && unknown != NULL)
+        doubt = arena_printf(facts->arena, "%s may be its address", unknown);
+    *ret_doubt = doubt;
+    return doubt == NULL ? obstacle : NULL;
+}
+
+static const struct daemon_config *haproxy_of(const struct audit *audit)
+{
+    const struct node_facts_reply *host =
+        REPLY_OF(audit->facts->arena, node_facts, audit->fact->json);
+
+    return has_role(audit->node, ROLE_PROXY) ? host->haproxy : NULL;
 }
 
 static void proxy_routes(const struct audit *audit)
 {
     const struct facts *facts = audit->facts;
-    const struct node_facts_reply *host = REPLY_OF(facts->arena, node_facts, audit->fact->json);
+    const struct daemon_config *haproxy = haproxy_of(audit);
 
-    if (!has_role(audit->node, ROLE_PROXY) || host->haproxy == NULL)
+    if (haproxy == NULL)
         return;
-    if (facts->state.count == 0) {
-        audit_unchecked(audit, "the members are not known");
-        return;
-    }
-    const struct texts lines = lines_of(facts->arena, host->haproxy);
-    const struct haproxy_checks backend =
-        haproxy_checks_read(facts->arena, &lines, audit->topology->endpoint.port);
-    if (backend.hosts.count + backend.disabled.count == 0) {
-        audit_unchecked(audit, "no servers of HAProxy were found for port %" PRId64,
-                        audit->topology->endpoint.port);
+    const struct proxy_state *state = haproxy->state;
+    if (state == NULL || state->backend == NULL) {
+        audit_unchecked(audit, "%s",
+                        state != NULL && state->unknown != NULL ? state->unknown
+                                                                : "the agent did not ask HAProxy");
         return;
     }
-    for (size_t i = 0; i < facts->state.count; i++)
-        if (member_may_lead(&facts->state.members[i]))
-            check_route(audit, &facts->state.members[i], &backend);
+    const struct backend backend = running_backend(facts->arena, state, state->backend);
+    if (!has_primary(&facts->state, backend, true)) {
+        audit_unchecked(audit, "HAProxy's backend %s is not known to lead to the primary",
+                        state->backend);
+        return;
+    }
+    for (size_t i = 0; i < facts->state.count; i++) {
+        const struct ha_member *member = &facts->state.members[i];
+        const char *doubt = NULL, *obstacle = route_obstacle(facts, backend, member, &doubt);
+
+        if (obstacle != NULL)
+            audit_found_with(audit, member->node, NULL,
+                             "HAProxy on %s never routes to it through port %" PRId64 ": %s",
+                             audit->node->name, audit->topology->endpoint.port, obstacle);
+        else if (doubt != NULL)
+            audit_unchecked(audit, "HAProxy's route to %s: %s", member->node->name, doubt);
+    }
+}
+
+/* Where the backend was not observed, the files name it. They also stand in for its servers. */
+static void proxy_files(const struct audit *audit)
+{
+    const struct facts *facts = audit->facts;
+    const struct daemon_config *haproxy = haproxy_of(audit);
+
+    if (haproxy == NULL || (haproxy->state != NULL && haproxy->state->backend != NULL))
+        return;
+    const struct texts lines = lines_of(facts->arena, haproxy);
+    const struct haproxy_checks files = haproxy_checks_read(
+        facts->arena, &lines, audit->topology->endpoint.address, audit->topology->endpoint.port);
+    struct backend backend = {0};
+
+    if (haproxy->state != NULL && haproxy->state->servers.count > 0)
+        backend = running_backend(facts->arena, haproxy->state, files.backend);
+    else
+        EACH (host, files.hosts)
+            *LIST_ADD(facts->arena, backend) = (struct proxy_server){.host = *host};
+    for (size_t i = 0; has_primary(&facts->state, backend, false) && i < facts->state.count; i++) {
+        const struct ha_member *member = &facts->state.members[i];
+        const char *doubt = NULL, *obstacle = route_obstacle(facts, backend, member, &doubt);
+
+        if (obstacle != NULL)
+            audit_found_with(audit, member->node, NULL,
+                             "by its files, HAProxy on %s would not route to it through port "
+                             "%" PRId64 ": %s",
+                             audit->node->name, audit->topology->endpoint.port, obstacle);
+    }
 }
 
 static bool has_proxy(const struct facts *facts)
@@ -351,8 +434,16 @@ const struct audit_rule site_rules[] = {
      .severity = AUDIT_ERROR,
      .takeover = TAKEOVER_FAILS,
      .why = "A failover can promote this member at any time.",
-     .fix = "Add a server line for it to HAProxy's configuration, and reload HAProxy.",
+     .fix = "Give it an enabled server that HAProxy can reach and check, and reload HAProxy.",
      .check = proxy_routes,
+     .applies = has_proxy},
+    {.id = "proxy-files",
+     .source = FACT_HOST,
+     .risk = RISK_OUTAGE,
+     .why = "A failover can promote this member at any time.",
+     .fix =
+         "Give it an enabled server and reload HAProxy. The scenario each-member tries the route.",
+     .check = proxy_files,
      .applies = has_proxy},
     {.id = "zone-loss",
      .source = FACT_MEMBERS,

@@ -87,8 +87,9 @@ void describe_choose_endpoint(struct describing *describing)
                          confused->name, given);
     describing->endpoint.proxy = proxy;
     if (proxy != NULL)
-        describing->endpoint.checks = haproxy_checks_read(describing->arena, &proxy->host->haproxy,
-                                                          describing->cluster->endpoint_port);
+        describing->endpoint.checks = haproxy_checks_read(
+            describing->arena, &proxy->host->haproxy,
+            describe_endpoint_address(describing->cluster), describing->cluster->endpoint_port);
     if (describing->endpoint.checks.inter_ms == 0 && describing->primary->manager != NULL &&
         may_move(describing))
         allow_for_routing(describing);

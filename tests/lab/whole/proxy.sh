@@ -12,6 +12,21 @@ lab_up -t topologies/lab-patroni.yaml
 config=/var/lib/ordeal/haproxy.cfg
 on lb cp $config $config.saved
 
+# The node starts HAProxy again. It is ready once its checks have found the standbys.
+has_checked() {
+    on lb python3 -c 'import socket, sys
+s = socket.socket(socket.AF_UNIX); s.connect("/run/haproxy.sock"); s.send(b"show stat\n")
+rows = s.makefile().read()
+sys.exit("L7OK" not in rows or "INI," in rows)' 2>/dev/null
+}
+restart_proxy() {
+    local pid
+    pid=$(on lb pgrep -x haproxy)
+    on lb kill -KILL "$pid"
+    until_ok 30 on lb test ! -e "/proc/$pid"
+    until_ok 30 has_checked
+}
+
 case_described() { # F11
     diagnose 0
     shows 'not found("proxy-routes") and not unchecked("proxy-routes")'
@@ -24,9 +39,14 @@ case_described() { # F11
     on lb sed -i -E '0,/server n3/{/server n3/d}; s/inter [0-9]+ fastinter/inter 20s fastinter/' $config
     verify 2 -t "$topology"
     says 'lb.services.lines.haproxy has `listen primary: default-server inter 20s.*instead of .*server n3'
+    diagnose 0 # HAProxy has not read that file
+    shows 'not found("proxy-routes") and not unchecked("proxy-routes")'
+    on lb sed -i 's/inter 20s/inter 1s/' $config
+    restart_proxy
+    on lb cp $config.saved $config # nor this one
     diagnose 4
     shows 'found("proxy-routes") == ["n3"]'
-    on lb cp $config.saved $config
+    restart_proxy
 
     on lb sed -i 's/expect status 200/expect status 503/' $config
     on e2 sh -c 'echo "election-timeout: 5000" >>/var/lib/ordeal/etcd/etcd.yml'

@@ -38,6 +38,7 @@ void lab_haproxy_config(const struct lab_spec *spec, struct buffer *text)
                   "global\n"
                   "    maxconn %d\n"
                   "    nbthread 1\n"
+                  "    stats socket /run/haproxy.sock mode 600\n"
                   "defaults\n"
                   "    mode tcp\n"
                   "    retries 2\n"

@@ -84,17 +84,28 @@ static void shared_zone(bool bad)
     nodes[OTHER_STANDBY].zone = bad ? "n2" : "n3";
 }
 
-static void unrouted_member(bool bad)
+static void use_haproxy(const char *config)
 {
     nodes[CLIENT].roles |= ROLE_PROXY;
     topology.endpoint.address = "proxy";
     topology.endpoint.port = 5000;
-    answer(CLIENT, FACT_HOST,
-           arena_printf(arena,
-                        "{'haproxy': {'restarts': true, 'lines': ['listen pg', 'bind :5000', "
-                        "'server a n1:5432 check',"
-                        "'server b n2:5432 check', 'server c n3:5432 check%s']}}",
-                        bad ? " disabled" : ""));
+    answer(CLIENT, FACT_HOST, arena_printf(arena, "{'haproxy': {'restarts': true, %s}}", config));
+}
+
+#define SERVER(name) "{'backend': 'pg', 'name': 's', 'host': '" name "', 'up': true}"
+
+/* test_proxy_routes.c has the real HAProxy. */
+static void unrouted_member(bool bad)
+{
+    use_haproxy(arena_printf(arena, "'lines': [], 'state': {'backend': 'pg', 'servers': [%s%s]}",
+                             SERVER("n1") "," SERVER("n2"), bad ? "" : "," SERVER("n3")));
+}
+
+static void unlisted_member(bool bad)
+{
+    use_haproxy(arena_printf(
+        arena, "'lines': ['listen pg', 'bind :5000', 'server a n1:5432', 'server b n2:5432'%s]",
+        bad ? "" : ", 'server c n3:5432'"));
 }
 
 static void no_fence(bool bad)
@@ -424,6 +435,7 @@ static const struct example {
     {"no-replica-method", "with /bin/x, which cannot", NULL, STANDBY, FACT_REWIND,
      "{'missing_copiers': ['/bin/x']}", "{'missing_copiers': []}"},
     {"proxy-routes", "never routes to it", .change = unrouted_member},
+    {"proxy-files", "it has no server for it", .change = unlisted_member},
     {"zone-loss", "(1 of 3 members) and too few standbys for a commit", .change = shared_zone},
     {"low-space", "less than 20 %", NULL, STANDBY, FACT_SERVER, FREE(199) "}", FREE(200) "}"},
     {"archive-zone", "same zone (n2)", .change = archive_zone},

@@ -274,6 +274,21 @@ START_TEST(gives_every_node_a_name_of_its_own)
 }
 END_TEST
 
+START_TEST(reads_the_interval_of_a_server_that_is_down_behind_the_endpoints_address)
+{
+    cluster.endpoint_host = "app";
+    cluster.endpoint_port = 5000;
+    tell(app, "lookup|app|10.0.0.9|\ndaemon|haproxy\n"
+              "haproxy|listen r\nhaproxy|bind 10.0.0.8:5000\nhaproxy|server a x check inter 20s\n"
+              "haproxy|listen w\nhaproxy|bind 10.0.0.9:5000\n"
+              "haproxy|server a x check inter 3s downinter 5s\n");
+    const struct topology *topology = described();
+
+    ck_assert_int_eq(topology->endpoint.check_interval_ms, 5000);
+    ck_assert_int_eq(topology->endpoint.fast_interval_ms, 3000);
+}
+END_TEST
+
 START_TEST(reads_the_checks_of_the_endpoints_backend)
 {
     cluster.endpoint_host = "app";
@@ -710,6 +725,7 @@ TEST_MAIN("describe", 10, setup, teardown, describes_a_patroni_cluster,
           reads_tls_as_patronictl_does, lists_a_dcs_outside_the_nodes_by_address,
           observes_a_cluster_without_patroni, marks_standbys_with_the_same_name,
           chooses_addresses_that_the_members_use, gives_every_node_a_name_of_its_own,
+          reads_the_interval_of_a_server_that_is_down_behind_the_endpoints_address,
           reads_the_checks_of_the_endpoints_backend, offers_only_volumes_that_faults_may_harm,
           comments_out_an_archive_that_cannot_work, text_from_the_cluster_stays_text,
           derives_logins_from_the_first, only_a_slot_without_an_owner_is_unused,
