@@ -386,5 +386,7 @@ const struct proxy_state *host_proxy_state(struct arena *arena, const struct ses
                                           : "passed no connection of the agent on to a server for",
                                       session->endpoint_address, session->endpoint_port);
     add_servers(&proxy, entrance, state);
+    if (state->servers.count == 0)
+        *state = (struct proxy_state){.unknown = "HAProxy did not list its servers"};
     return state;
 }
