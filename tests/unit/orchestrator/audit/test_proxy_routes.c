@@ -334,7 +334,7 @@ END_TEST
 START_TEST(a_server_counts_only_once_it_is_loaded)
 {
     start(TWO(":5000") ".if defined(NOT_SET)\n" SERVER(3, CHECKED) ".endif\n", true);
-    ck_assert_str_eq(settled(), ERROR("it has no server for it"));
+    await_answer(ERROR("it has no server for it")); /* a new master opens its socket again */
     write_config(THREE(":5000"));
     ck_assert_str_eq(settled(), ERROR("it has no server for it"));
     facts->state.members[OTHER_STANDBY].never_promoted = true;
