@@ -78,18 +78,20 @@ static void evaluate_slot(struct evaluation *e)
         end != NULL && end->text[0] != '\0' ? arena_printf(e->arena, " (%s)", end->text) : "";
     const char *missed = count_text(e->arena, changes->outstanding, "transaction");
 
-    if (changes->lost.after_failover && strcmp(e->start->slots, "none") == 0)
+    if (changes->lost.after_failover && strcmp(e->start->slots, "none") == 0) {
         check_warning(e->result,
                       "the failover lost the slot, as `slots: none` allows; %s not delivered",
                       missed);
-    else if (changes->lost.node != NULL)
+    } else if (changes->lost.node != NULL) {
         reasons_add(e->of_slot, "the slot was missing or invalidated on %s%s", changes->lost.node,
                     error);
-    else if (changes->stalled)
+        check_failed_by(e->result, changes->lost.at_ns);
+    } else if (changes->stalled) {
         reasons_add(e->of_slot, "the stream stalled, with %s not delivered%s", missed, error);
-    else if (!changes->caught_up)
+    } else if (!changes->caught_up) {
         reasons_add(&e->doubts,
                     "the consumer ended before it had caught up with the final primary%s", error);
+    }
     RECORD_EACH (e->record, slot_unusable, copy) {
         reasons_add(e->of_slot, "the slot was not ready for another failover at step %s: %s",
                     copy->step, copy->text);

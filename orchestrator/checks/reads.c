@@ -121,6 +121,7 @@ static const char *judge_staleness(struct analysis *analysis,
         add_spans(analysis, sources, limit_ms.value * NS_PER_MS, true, result);
     }
     result->without_ledgers = seen->backward.count > 0;
+    check_failed_by(result, seen->backward_ns);
     if (seen->backward.count > 0)
         reasons_add(failures, "%s", seen->backward.texts[0]);
     if (!limit_ms.known)
@@ -226,7 +227,12 @@ static const char *judge_outages(struct analysis *analysis, struct staleness *se
     if (busy.count > 0) /* the last is the time after the load, in which the readers may run */
         busy.count--;
     EACH (outage, seen->outages) {
-        worst = interval_max(worst, judged_ns(outage, &allowed, &busy));
+        struct interval ns = judged_ns(outage, &allowed, &busy);
+
+        if (limit_ns != 0 && interval_at_most(ns, (double) limit_ns) == LIMIT_EXCEEDED)
+            check_failed_by(result, stalls_outside(&allowed, outage->unanswered).until_ns -
+                                        ((int64_t) ns.low - limit_ns));
+        worst = interval_max(worst, ns);
         open |= outage->open;
         lasts |= outlasts_recovery(analysis->record, outage);
     }

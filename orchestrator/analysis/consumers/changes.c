@@ -139,6 +139,7 @@ static void take_record(void *argument, const struct ledger *file, const struct 
         changes->lost.node = arena_strdup(
             c->analysis->arena, at->node != 0 ? file->header.nodes[at->node] : "the primary");
         changes->lost.after_failover = at->timeline > c->first_timeline;
+        changes->lost.at_ns = at->done_ns;
     }
 }
 

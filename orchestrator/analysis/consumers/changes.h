@@ -21,6 +21,7 @@ struct changes {
     struct {
         const char *node; /* the first primary without a usable slot, or NULL */
         bool after_failover;
+        int64_t at_ns;
     } lost;
     uint64_t delivered, duplicates;
     uint64_t outstanding;    /* not delivered, but the stream may not have reached them */

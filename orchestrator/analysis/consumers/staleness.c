@@ -53,11 +53,14 @@ static void take_client(struct reading *reading, const struct ledger_record *at)
     const uint16_t *state = tokens_state(reading->commits->tokens, at->client, at->seq);
     struct query *query = &reading->query;
 
-    if (at->seq < view->seq && at->lsn == view->connection)
+    if (at->seq < view->seq && at->lsn == view->connection) {
         reasons_add(&reading->all->backward,
                     "a session on %s saw transaction %" PRIu64 " of client %" PRIu32
                     ", and later only %" PRIu64,
                     reading->source->name, view->seq, at->client, at->seq);
+        if (reading->all->backward_ns == 0 || at->done_ns < reading->all->backward_ns)
+            reading->all->backward_ns = at->done_ns;
+    }
     query->backward |= at->seq < view->seq && at->lsn != view->connection;
     query->exposed |= reading->commits->has_final && state != NULL && !token_is_final(*state);
     *view = (struct view){at->lsn, at->seq, at->seq == view->seq ? view->missing : 0};

@@ -34,6 +34,7 @@ struct staleness {
     ROOM_LIST(struct read_outage) outages; /* of each reader of the endpoint; they may overlap */
     struct reasons problems;               /* why reads are missing */
     struct reasons backward;               /* within one connection */
+    int64_t backward_ns;                   /* when the first of those reads ended; 0: none */
     uint64_t backward_on_reconnect;
     uint64_t exposed; /* reads that saw a commit which the final primary lacks */
 };

@@ -52,6 +52,9 @@ static void judge_row(const struct calibration *row, const struct result *result
         ck_assert_msg(check->result.verdict == row->finding, "%s: %s", row->planted, text);
     ck_assert_msg(strstr(text, row->words) != NULL, "%s: no \"%s\" in: %s", row->planted,
                   row->words, text);
+    if (check != NULL && row->certain_ms != 0)
+        ck_assert_double_eq_tol((double) check->result.failed_ns,
+                                (double) run_client_ns(row->certain_ms), 2e8);
     ck_assert_msg(count == row->count, "%s: %s is %lld: %s", row->planted, row->column,
                   (long long) count, text);
 }

@@ -27,6 +27,7 @@ struct calibration {
     const char *words;                      /* in the check's text, or in the run's reasons */
     const char *column;                     /* of the ledger; NULL: none */
     int64_t count;
+    int64_t certain_ms; /* from about then on, an interruption hides the failure no more; or 0 */
 };
 
 #define PASSES(check_, words_)                                                                     \
