@@ -7,7 +7,7 @@
  *
  * A primary that cannot archive holds up its own shutdown, and no successor archives its WAL. So a
  * standby that the audit could not check must first archive a segment again. If a member fails only
- * as the primary, the first primary archives that member's WAL in its place.
+ * as the primary, another member archives that member's WAL in its place.
  */
 #include <string.h>
 
@@ -189,11 +189,28 @@ static void try_standbys(struct engine *engine, const struct ha_member *primary)
     }
 }
 
+/* A promotion recycles WAL that the other standbys still have. Returns who has archived it. */
+static const char *push_from_any(struct engine *engine, const char *name)
+{
+    const struct ha_state *state = engine->method.at_start;
+
+    if (push(engine, state->primary, name) == STATUS_OK)
+        return state->primary->name;
+    for (size_t i = 0; i < state->count; i++) {
+        const struct topology_node *node = state->members[i].node;
+
+        if (node != state->primary && strcmp(node->name, state_of(engine)->owed.node) != 0 &&
+            ha_is_candidate(&state->members[i]) && !is_unsafe(engine, node) &&
+            push(engine, node, name) == STATUS_OK)
+            return node->name;
+    }
+    return NULL;
+}
+
 /* Both during that turn and after it, since a checkpoint may remove what a standby has received. */
 static void push_owed(struct engine *engine, const struct ha_member *primary)
 {
     struct owed_wal *owed = &state_of(engine)->owed;
-    const struct topology_node *first = engine->method.at_start->primary;
     uint64_t bytes = archive_segment_bytes(primary);
     bool is_over = primary->timeline != owed->timeline;
     char name[WAL_NAME_SIZE];
@@ -201,7 +218,7 @@ static void push_owed(struct engine *engine, const struct ha_member *primary)
     if (owed->node == NULL)
         return;
     const char *history = arena_printf(engine->arena, "%08X.history", (unsigned) owed->timeline);
-    owed->history = owed->history && push(engine, first, history) != STATUS_OK;
+    owed->history = owed->history && push_from_any(engine, history) == NULL;
     if (is_over && owed->history)
         journal_warn(engine->journal, "%s has not archived %s; archive it, or take a base backup",
                      owed->node, history);
@@ -209,14 +226,14 @@ static void push_owed(struct engine *engine, const struct ha_member *primary)
            owed->lsn <= primary->lsn;
          owed->lsn += bytes) {
         wal_name(owed->timeline, owed->lsn, bytes, name);
-        if (push(engine, first, name) == STATUS_OK) {
-            journal_note(engine->journal, "%s has archived %s for %s", first->name, name,
-                         owed->node);
+        const char *by = push_from_any(engine, name);
+        if (by != NULL) {
+            journal_note(engine->journal, "%s has archived %s for %s", by, name, owed->node);
         } else if (is_over) {
             journal_warn(engine->journal,
-                         "the archive may have a WAL gap from %s on, which neither %s nor %s has "
-                         "archived; take a base backup",
-                         name, owed->node, first->name);
+                         "the archive may have a WAL gap from %s on, which no member could archive "
+                         "for %s; take a base backup",
+                         name, owed->node);
             break;
         } else {
             return;
