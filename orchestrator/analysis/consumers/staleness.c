@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "lib/base/text.h"
 #include "lib/data/ledger_consumers.h"
 
 /* What a reader last saw of one client. */
@@ -171,6 +172,7 @@ struct staleness staleness_of(struct analysis *analysis, const struct event_read
 {
     struct staleness all = {.problems = commits_of(analysis)->problems,
                             .backward.arena = analysis->arena};
+    const char *last = NULL;
 
     for (size_t i = 0; i < start->readers.count; i++) {
         struct reading reading = {.analysis = analysis,
@@ -183,15 +185,16 @@ struct staleness staleness_of(struct analysis *analysis, const struct event_read
 
         if (reading.outage.open)
             ROOM_APPEND(all.outages, analysis->arena, reading.outage);
-        if (problem != NULL)
+        /* A login and a query may each take the patience. */
+        if (problem == NULL && reading.answered_ns == 0)
+            problem = arena_printf(analysis->arena, "a reader never had an answer from %s",
+                                   reading.source->name);
+        else if (problem == NULL && reading.pause_ns > 3 * start->patience_ms * NS_PER_MS)
+            problem = arena_printf(analysis->arena, "a reader of %s did not run for %.1f s",
+                                   reading.source->name, in_ms(reading.pause_ns) / 1000);
+        if (problem != NULL && !text_equals(problem, last)) /* the endpoint has several readers */
             reasons_add(&all.problems, "%s", problem);
-        else if (reading.answered_ns == 0)
-            reasons_add(&all.problems, "a reader never had an answer from %s",
-                        reading.source->name);
-        else if (reading.pause_ns >
-                 3 * start->patience_ms * NS_PER_MS) /* login, query, and slack */
-            reasons_add(&all.problems, "a reader of %s did not run for %.1f s",
-                        reading.source->name, in_ms(reading.pause_ns) / 1000);
+        last = problem;
     }
     return all;
 }

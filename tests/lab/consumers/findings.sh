@@ -70,17 +70,17 @@ case_stale_endpoint() {
 
 # Patroni answers /liveness while its PostgreSQL is frozen, so the proxy keeps using that standby.
 case_silent_standby() {
-    sed 's/failover: 30s }/failover: 45s }\nread-endpoint: { check: \/liveness }/' \
+    sed 's/failover: 30s }/failover: 45s }\nread-endpoint: { check: \/replica }/' \
         topologies/lab-quorum.yaml >"$work/lab.yaml"
     lab_up -t "$work/lab.yaml" --manager patroni
     run_expecting 0 healthy baseline
     says 'no outage of the read endpoint'
     cat >"$work/silent.yaml" <<'YAML'
 schema: ordeal/scenario-1
-title: Freeze a standby that the read endpoint keeps using
+title: Cut the proxy off from a standby that still passes its health check
 baseline: { for: 3s }
 method:
-  - { fault: process.freeze, target: { role: standby, process: everything }, for: 20s }
+  - { fault: network.partition, target: { role: standby }, with: { peers: [c1], port: 5432 }, for: 20s }
 checks: { failover-time: { max: 8s } }
 YAML
     run_expecting 1 silent "$work/silent.yaml"
