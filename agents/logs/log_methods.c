@@ -131,10 +131,17 @@ static enum status read_daemon(struct arena *arena, const struct method_call *ca
                          log->name);
     TRY(log_access_init(arena, call->session, call->state_folder, &agent_tls, &access, err));
     if (files != NULL)
-        return read_files(&access, call->session, log, mark, excerpt, err);
-    TRY(log_access_unit(unit, json_text(mark, "own_unit", NULL), err));
-    return journald_read(arena_printf(arena, "--unit=%s", unit), since_ns,
-                         call->deadline_ns - WRITE_MS * NS_PER_MS, excerpt, err);
+        TRY(read_files(&access, call->session, log, mark, excerpt, err));
+    if (unit == NULL)
+        return STATUS_OK;
+    enum status status = log_access_unit(unit, json_text(mark, "own_unit", NULL), err);
+    if (status == STATUS_OK)
+        status = journald_read(arena_printf(arena, "--unit=%s", unit), since_ns,
+                               call->deadline_ns - WRITE_MS * NS_PER_MS, excerpt, err);
+    if (status == STATUS_OK || files == NULL)
+        return status;
+    excerpt_note(excerpt, "the journal of %s is missing: %s", unit, err->message);
+    return STATUS_OK;
 }
 
 static enum status write_log(struct arena *arena, const struct session *session,
