@@ -41,7 +41,7 @@ static const char server_query[] =
     "'production', " PG_PRODUCTION_DATABASE ","
     "'settings', json_object_agg(name, reset_val), 'setting_sources',"
     " json_object_agg(name, CASE WHEN pending_restart THEN source || ', restart pending'"
-    " ELSE source END),"
+    " WHEN sourcefile LIKE '%/postgresql.auto.conf' THEN 'ALTER SYSTEM' ELSE source END),"
     "'own_settings', (SELECT coalesce(json_agg(json_build_object("
     " 'scope', CASE WHEN r.rolname IS NULL THEN 'database' WHEN d.datname IS NULL THEN 'role'"
     " ELSE 'role-in-database' END,"

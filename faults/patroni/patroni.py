@@ -376,6 +376,19 @@ def missing_copiers(section: Dict[str, Any]) -> List[str]:
     return programs if all(os.path.isabs(path) and not os.access(path, os.X_OK) for path in programs) else []
 
 
+def control_words(patroni: Patroni) -> List[str]:
+    beside = os.path.join(os.path.dirname(patroni.program or "/"), "patronictl")
+    return [beside if os.access(beside, os.X_OK) else "patronictl", *(["-c", patroni.path] if patroni.path else [])]
+
+
+def own_keys(patroni: Patroni) -> List[str]:
+    """The member's own file and the sections of a role override the cluster's postgresql section."""
+    local = patroni.config._local_configuration.get("postgresql") or {}
+    sections = [local.get("parameters"), patroni.config["postgresql"].get("parameters_primary"),
+                patroni.config["postgresql"].get("parameters_replica")]
+    return sorted({f"postgresql.{key}" for key in local} | {str(key) for one in sections for key in one or {}})
+
+
 def rewind_logins(patroni: Patroni) -> None:
     """Logs in as Patroni does for a rewind and for streaming. Only Patroni says where the password is sent."""
     section = patroni.config["postgresql"]
@@ -388,7 +401,8 @@ def rewind_logins(patroni: Patroni) -> None:
     show({"entry": entry, "user": login["user"], "database": login["dbname"], "logins": logins,
           "credential": next((key for key in ("password", "sslcert") if login.get(key)), "none"),
           **primary_hba(patroni), "use_pg_rewind": bool(section.get("use_pg_rewind")),
-          "missing_copiers": missing_copiers(section),
+          "missing_copiers": missing_copiers(section), "control": control_words(patroni),
+          "own_keys": own_keys(patroni),
           "rebuilds": bool(section.get("remove_data_directory_on_diverged_timelines"))})
 
 

@@ -29,24 +29,15 @@ static bool promises_failover(const struct facts *facts)
 
 /* ---- the manager's settings ---- */
 
-/* The driver's advice names the settings and their values. */
-static void advise(const struct audit *audit, const char *advice, const char *more)
-{
-    const char *command = audit->facts->ha->driver->edit_command;
-    const char *fix = command == NULL
-                          ? NULL
-                          : arena_printf(audit->facts->arena,
-                                         "Change the setting with `%s`, or the promise in the "
-                                         "topology.",
-                                         command);
-
-    if (advice != NULL)
-        audit_found_with(audit, NULL, fix, "%s%s", advice, more);
-}
-
+/* If the primary's setting shows the same cause, the rule sync-set reports it. */
 static void durability(const struct audit *audit)
 {
-    advise(audit, audit->facts->ha->settings.durability_advice, "");
+    const struct facts *facts = audit->facts;
+    const struct postgres_preflight_reply *primary = facts_preflight(facts, facts->state.primary);
+
+    if (facts->ha->settings.durability_advice != NULL &&
+        (primary == NULL || primary->settings.synchronous_standby_names[0] != '\0'))
+        audit_found(audit, "%s", facts->ha->settings.durability_advice);
 }
 
 static void overrides(const struct audit *audit)
@@ -57,7 +48,8 @@ static void overrides(const struct audit *audit)
 
 static void restart_timeout(const struct audit *audit)
 {
-    advise(audit, audit->facts->ha->settings.restart_advice, "");
+    if (audit->facts->ha->settings.restart_advice != NULL)
+        audit_found(audit, "%s", audit->facts->ha->settings.restart_advice);
 }
 
 /* Of a lost primary node. Without a prediction, only the time to detect the failure is known. */
@@ -89,9 +81,8 @@ static void failover_impossible(const struct audit *audit)
     if (window.min_ms <= promise_ms)
         return;
     if (ha->settings.failover_advice != NULL)
-        advise(audit, ha->settings.failover_advice,
-               arena_printf(audit->facts->arena, "; no failover takes less than %g s%s",
-                            seconds(window.min_ms), phases_text(audit->facts->arena, &window)));
+        audit_found(audit, "%s; no failover takes less than %g s%s", ha->settings.failover_advice,
+                    seconds(window.min_ms), phases_text(audit->facts->arena, &window));
     else
         audit_found(audit, "a failure is detected after %g s (ha.detect), but the promise is %g s",
                     seconds(window.min_ms), seconds(promise_ms));
@@ -106,7 +97,8 @@ static void failover_slow(const struct audit *audit)
     if (window.min_ms > topology->promise.failover_ms)
         return;
     if (ha->settings.failover_advice != NULL)
-        advise(audit, ha->settings.failover_advice, phases_text(audit->facts->arena, &window));
+        audit_found(audit, "%s%s", ha->settings.failover_advice,
+                    phases_text(audit->facts->arena, &window));
     else if (topology->endpoint.address != NULL && topology->endpoint.check_interval_ms == 0)
         audit_unchecked(audit, "the topology does not give the health check interval of the "
                                "endpoint, which adds to the failover time");
@@ -198,7 +190,7 @@ static void kept_copy(const struct audit *audit)
 }
 
 static const char change_either[] =
-    "Change the HA manager's settings, or the promise in the topology.";
+    "Change the HA manager's settings as `ordeal doctor` advises, or the promise in the topology.";
 
 const struct audit_rule manager_rules[] = {
     {.id = "manager",

@@ -80,15 +80,23 @@ static void standby_commit(const struct audit *audit)
         check_commit(audit);
 }
 
+static bool sync_set_is_fixed(const struct facts *facts)
+{
+    return !ha_owns_setting(facts->ha->driver, "synchronous_standby_names");
+}
+
 static void check_sync_set(const struct audit *audit)
 {
+    static const char by_manager[] =
+        "The HA manager writes this setting. Turn on its synchronous replication, and check that a "
+        "standby streams.";
     const char *advice = audit->facts->ha->settings.durability_advice;
     const char *names = audit->server->settings.synchronous_standby_names;
     struct error error = {0};
 
     if (promise_check_sync_set(names, audit->topology->promise.durability, &error) != STATUS_OK)
-        audit_found(audit, "%s%s%s", error.message, advice != NULL ? "; " : "",
-                    advice != NULL ? advice : "");
+        audit_found_with(audit, NULL, sync_set_is_fixed(audit->facts) ? NULL : by_manager, "%s%s%s",
+                         error.message, advice != NULL ? "; " : "", advice != NULL ? advice : "");
 }
 
 static void primary_sync_set(const struct audit *audit)
@@ -131,11 +139,6 @@ static void standby_sync_set(const struct audit *audit)
                     "synchronous_standby_names '%s' waits for %zu of the standbys, but names %zu "
                     "that exist, so no commit would be acknowledged",
                     names, set.k, able);
-}
-
-static bool sync_set_is_fixed(const struct facts *facts)
-{
-    return !ha_owns_setting(facts->ha->driver, "synchronous_standby_names");
 }
 
 static void own_commit(const struct audit *audit)

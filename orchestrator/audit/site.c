@@ -94,6 +94,22 @@ static bool may_confirm(const struct facts *facts, const struct ha_member *prima
            (strcmp(standby->site, primary->site) == 0) == (sites == SYNC_SAME_SITE);
 }
 
+size_t site_fewest_standbys(const struct facts *facts)
+{
+    const struct ha_member *first = facts->state.members, *end = first + facts->state.count;
+    size_t fewest = facts->state.count;
+
+    for (const struct ha_member *primary = first; primary < end; primary++) {
+        size_t count = 0;
+
+        for (const struct ha_member *standby = first; standby < end; standby++)
+            count += may_confirm(facts, primary, standby) && !standby->cascading;
+        if (member_may_lead(primary) && count < fewest)
+            fewest = count;
+    }
+    return fewest;
+}
+
 /* A successor needs the last commits, and the standbys that have confirmed them may all be lost. */
 static bool has_successor(const struct facts *facts, const char *zone)
 {

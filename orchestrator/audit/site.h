@@ -7,6 +7,8 @@
 
 /* How many members can be lost, the primary among them, before commits stop. */
 int64_t site_spare_members(const struct facts *facts);
+/* How many standbys can confirm the commits of each member that may become the primary. */
+size_t site_fewest_standbys(const struct facts *facts);
 /* A sentence about what the loss of a zone leaves running wherever it is; NULL: nothing. */
 #define FINDING_ZONE_SPARED "zone-spared"
 const char *site_spared_text(struct arena *arena, const struct ha *ha);

@@ -117,7 +117,7 @@ struct opt_int wal_queue_max(const struct facts *facts)
     return least;
 }
 
-static double room_of(const struct postgres_preflight_reply *server)
+double wal_room_of(const struct postgres_preflight_reply *server)
 {
     const struct preflight_volume *volume = wal_volume_of(server);
     double reusable = server->wal != NULL ? (double) server->wal->bytes
@@ -132,7 +132,7 @@ static struct wal_time volume_full(const struct member *member)
 {
     struct arena *arena = member->facts->arena;
     const struct preflight_archiver *archiver = member->server->archiver;
-    double room = room_of(member->server);
+    double room = wal_room_of(member->server);
     double limit = archiver != NULL && archiver->queue_max_bytes.known
                        ? (double) archiver->queue_max_bytes.value
                        : (double) INFINITY;
@@ -199,7 +199,7 @@ static struct wal_time standby_away(const struct member *member)
     struct arena *arena = member->facts->arena;
     struct retention kept =
         by_size(member, "wal_keep_size", number_of(member->server->settings.wal_keep_size));
-    double full_s = room_of(member->server) / member->rate;
+    double full_s = wal_room_of(member->server) / member->rate;
 
     if (standbys_have_slots(member->facts) && by_slot(member).seconds > kept.seconds)
         kept = by_slot(member);

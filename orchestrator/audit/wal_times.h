@@ -28,6 +28,8 @@ struct wal_time_rows {
 /* For people. `times` may be NULL. */
 struct wal_time_rows wal_time_rows(struct arena *arena, const struct wal_times *times);
 bool wal_is_archived(const struct postgres_preflight_reply *server);
+/* How many more bytes of WAL the member could keep. */
+double wal_room_of(const struct postgres_preflight_reply *server);
 /* The least backlog, in bytes, above which the archiver of a member drops WAL. */
 struct opt_int wal_queue_max(const struct facts *facts);
 /* The one of a server's volumes that has pg_wal; NULL if it has reported none. */

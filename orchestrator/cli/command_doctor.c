@@ -87,8 +87,9 @@ static int run_doctor(const struct invocation *invocation)
     if (access_topology(arena, invocation, NULL, &topology, &err) != STATUS_OK ||
         files_run_id(arena, "doctor", &run, &err) != STATUS_OK)
         return command_fail(&err);
-    const struct diagnosis *diagnosis =
+    struct diagnosis *diagnosis =
         doctor_examine(arena, topology, run, invocation_flag(invocation, "production"));
+    diagnosis_advise(diagnosis);
     print_diagnosis(invocation, diagnosis);
     bool has_errors = diagnosis_count(diagnosis).errors > 0;
     if (!invocation_flag(invocation, "json"))
@@ -116,7 +117,8 @@ const struct command command_doctor = {
     .text = "Checks PostgreSQL, the HA manager and its rewind login, the archive, the hosts and "
             "the certificates against the topology's promise. The findings come first, worst "
             "first; each says what is wrong, why it matters and how to fix it. What could not be "
-            "checked and the faults that are unavailable follow. Nothing is changed.\n\n"
+            "checked and the faults that are unavailable follow, and then one change of settings "
+            "that keeps the promise, with what it costs. Nothing is changed.\n\n"
             "The exit code is 0 if there are only warnings, and 4 if there is an error: no run "
             "could start, the promise cannot be kept, or a verdict would be meaningless.",
     .options = options,

@@ -45,6 +45,15 @@ struct diagnosis_counts diagnosis_count(const struct diagnosis *diagnosis)
     return counts;
 }
 
+void diagnosis_advise(struct diagnosis *diagnosis)
+{
+    diagnosis->change = change_advise(diagnosis->facts);
+    EACH (finding, diagnosis->findings)
+        if (diagnosis->change != NULL && finding->checked &&
+            finding->rule->severity != AUDIT_NOTE && !change_leaves(diagnosis->change, finding))
+            finding->fix = "Apply the change below.";
+}
+
 const char *diagnosis_severity(const struct audit_rule *rule)
 {
     if (rule->severity == AUDIT_NOTE)
@@ -133,11 +142,12 @@ json_t *diagnosis_json(const struct diagnosis *diagnosis)
                               : finding->rule->severity == AUDIT_NOTE ? notes
                                                                       : findings,
                               finding_json(finding));
-    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o?, s:o, s:o}", "schema",
+    return json_pack("{s:s, s:s, s:s, s:b, s:o, s:o, s:o, s:o, s:o?, s:o, s:o, s:o?}", "schema",
                      "ordeal/doctor-1", "version", ordeal_version, "topology",
                      diagnosis->facts->topology->name, "ok", diagnosis_count(diagnosis).errors == 0,
                      "findings", findings, "notes", notes, "not_checked", not_checked,
                      "archive_rpo_ms", rpo_ms > 0 ? json_integer(rpo_ms) : json_null(), "wal_times",
                      times != NULL ? JSON_FROM(wal_times, times) : NULL, "nodes",
-                     nodes_json(diagnosis), "not_certifiable", objections_json(diagnosis));
+                     nodes_json(diagnosis), "not_certifiable", objections_json(diagnosis), "change",
+                     diagnosis->change != NULL ? change_json(diagnosis->change) : NULL);
 }

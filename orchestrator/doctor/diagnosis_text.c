@@ -415,6 +415,61 @@ static void put_access(const struct page *page)
     put(page, "Checks that need agents: ", 2, checks[true]);
 }
 
+/* ---- the change ---- */
+
+static void put_verbatim(const struct page *page, const char *lines)
+{
+    for (; *lines != '\0'; lines++)
+        buffer_append(page->out, iscntrl((unsigned char) *lines) && *lines != '\n' ? "?" : lines,
+                      1);
+}
+
+static bool is_reported(const struct page *page, const struct audit_finding *left)
+{
+    EACH (finding, page->diagnosis->findings)
+        if (finding->checked && finding->rule == left->rule)
+            return true;
+    return false;
+}
+
+/* A finding that only the change brings about has not been shown yet. */
+static void put_left(const struct page *page, const struct change *change)
+{
+    const struct texts limits = change_limits(change->facts);
+    struct texts reported = {0};
+
+    buffer_puts(page->out, "\nNo such setting cures the following:\n");
+    EACH (left, change->left) {
+        const char *text = audit_joint_text(page->arena, &change->left, left);
+
+        if (is_reported(page, left))
+            texts_include(page->arena, &reported, left->rule->id);
+        else if (text != NULL)
+            put(page, "- ", 2,
+                arena_printf(page->arena, "After the change, the %s [%s]: %s. %s",
+                             diagnosis_severity(left->rule), left->rule->id, text, left->fix));
+    }
+    if (reported.count > 0)
+        put(page, "- ", 2,
+            arena_printf(page->arena, "These findings above: %s.",
+                         texts_join(page->arena, reported, ", ")));
+    EACH (limit, limits)
+        put(page, "- ", 2, *limit);
+}
+
+static void put_change(const struct page *page, const struct change *change)
+{
+    const char *commands = change_commands(change), *topology = change_topology(change);
+
+    buffer_puts(page->out, "\nOrdeal advises this change, and does not apply it:\n");
+    if (commands[0] != '\0')
+        put_verbatim(page, arena_printf(page->arena, "\n%s", commands));
+    if (topology[0] != '\0')
+        put_verbatim(page, arena_printf(page->arena, "\n# Set this in %s:\n%s",
+                                        page->topology->file, topology));
+    put_left(page, change);
+}
+
 void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buffer *text)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -433,6 +488,8 @@ void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buff
     } else {
         put_omissions(&page);
     }
+    if (diagnosis->change != NULL)
+        put_change(&page, diagnosis->change);
     buffer_printf(text, "\n%s, %s, %zu not checked\n",
                   count_text(page.arena, counts.errors, "error"),
                   count_text(page.arena, counts.warnings, "warning"), counts.not_checked);

@@ -3,7 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_DOCTOR_H
 #define ORDEAL_ORCHESTRATOR_DOCTOR_H
 
-#include "orchestrator/audit/audit.h"
+#include "orchestrator/doctor/change.h"
 
 enum support_state { SUPPORT_NOT_CHECKED, SUPPORT_UNAVAILABLE, SUPPORT_WORKS };
 
@@ -16,6 +16,7 @@ struct support {
 struct diagnosis {
     const struct facts *facts;
     struct audit_findings findings;
+    const struct change *change; /* NULL: none is advised */
     size_t fault_count;
     struct support *support; /* for each node of the topology, the faults of fault_list() */
 };
@@ -34,6 +35,8 @@ struct support *diagnosis_support(const struct diagnosis *diagnosis, size_t node
 struct diagnosis_counts diagnosis_count(const struct diagnosis *diagnosis);
 /* Fills `support` by asking as a run does before each injection. */
 void diagnosis_ask_faults(struct diagnosis *diagnosis);
+/* Finds the change, and makes it the fix of the findings that it corrects. */
+void diagnosis_advise(struct diagnosis *diagnosis);
 /* "error", "warning" or "note" */
 const char *diagnosis_severity(const struct audit_rule *rule);
 

@@ -196,7 +196,11 @@ void preflight_journal_settings(struct engine *engine)
             .values = {settings->values}, .failover_ms = settings->failover_ms,
             .rejoin_ms = settings->rejoin_ms, .watchdog_ms = settings->watchdog_ms,
             .durability_advice = settings->durability_advice,
-            .failover_advice = settings->failover_advice);
+            .failover_advice =
+                settings->failover_advice == NULL
+                    ? NULL
+                    : arena_printf(engine->arena, "%s; `ordeal doctor` prints the change",
+                                   settings->failover_advice));
 }
 
 static enum status inspect_manager(struct inspection *inspection, struct error *err)

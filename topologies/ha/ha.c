@@ -464,6 +464,9 @@ const char *ha_member_problem(struct arena *arena, const struct ha_member *membe
         return "WAL replay is paused (resume it with pg_wal_replay_resume())";
     if (member->holding || (member->streaming && primary == NULL))
         return NULL;
+    if (member->server.receiver_wait != NULL)
+        return arena_printf(arena, "not streaming, since its WAL receiver waits in %s",
+                            member->server.receiver_wait);
     if (!member->streaming)
         return arena_printf(arena, "not streaming (walreceiver: %s)%s",
                             receiver != NULL ? receiver->status : "none", hindrance_of(member));

@@ -90,7 +90,6 @@ struct ha_driver {
     const char *whose;
     const char *process;         /* the manager's daemon on database nodes; NULL: none is known */
     int api_port;                /* default port of its REST API; 0: it has none */
-    const char *edit_command;    /* changes the manager's settings; NULL: none is known */
     const char *rebuild_command; /* takes the cluster's and a member's name; or NULL */
     bool uses_dcs; /* it keeps a leader lock there, and demotes a primary that has lost it */
     /* Settings that the manager rewrites, up to NULL; a last `*` is a wildcard. NULL: none. */
@@ -102,6 +101,16 @@ struct ha_driver {
     enum status (*inspect)(struct ha *ha, struct arena *arena, struct error *err);
     /* Optional, after inspect. False when no time follows from the settings for this failure. */
     bool (*predict)(const struct ha *ha, enum fault_failure failure, struct ha_window *ret_window);
+    /*
+     * Optional, after inspect. Adds the manager's settings that keep the promise. It adapts a
+     * promise that is too weak or cannot be kept, and leaves in ha->settings what then applies.
+     * `topology` is that of `ha`. Any primary has `standbys` that can confirm its commits.
+     */
+    void (*advise)(struct ha *ha, struct arena *arena, struct topology *topology, size_t standbys,
+                   struct ha_changes *changes);
+    /* With advise(): lines for sh. `control` is the manager's tool, or NULL; both are quoted. */
+    const char *(*change_commands)(const struct ha *ha, struct arena *arena, const char *control,
+                                   const char *cluster, struct ha_changes changes);
     /* Optional. Asks for a planned switchover and never blocks; `to` may be NULL: any standby. */
     void (*switchover)(struct ha *ha, const struct topology_node *from,
                        const struct topology_node *to, ha_switched *done, void *argument);

@@ -23,7 +23,7 @@ struct ha_settings {
     bool awaits_end_of_wal;  /* it defers a failover while WAL still reaches the standbys */
     bool sets_standby_slots; /* it sets synchronized_standby_slots when it promotes a member */
     enum ha_sync_sites sync_sites;
-    /* Sentences that name the setting to change, or NULL: */
+    /* Sentences that name the setting to blame, or NULL: */
     const char *durability_advice; /* commits can be acknowledged without a standby */
     const char *failover_advice;   /* the promised failover time cannot be relied on */
     const char *restart_advice;    /* nor can it when a crashed primary does not start again */
@@ -31,6 +31,19 @@ struct ha_settings {
     json_t *values;                /* the manager's settings by their own names, or NULL */
     /* Its other cluster-wide settings by dotted keys, or NULL. They may hold secrets. */
     json_t *others;
+};
+
+enum change_place { CHANGE_MANAGER, CHANGE_POSTGRES, CHANGE_PROMISE };
+
+/* What `ordeal doctor` advises. Ordeal never applies it. */
+struct ha_changes {
+    size_t count;
+    struct ha_change {
+        enum change_place place;
+        const char *name, *value;
+        const char *cost; /* a sentence */
+        bool restarts;    /* PostgreSQL */
+    } *items;
 };
 
 #endif

@@ -20,7 +20,7 @@ as_it_is() {
     shows 'not unchecked("rewind-login")'
     shows 'fault("n1", "patroni.config") == fault("e1", "process.kill") == "works: "'
     expect 0 "$ordeal" doctor -t "$topology"
-    sed -i -E '/\[(restart-timeout|zone-loss)\]/,/^$/d' "$work/out" # for its default timeout and single proxy
+    sed -i -E '/\[(restart-timeout|zone-loss)\]/,/^$/d; /^Ordeal advises/,/^[0-9]* errors/d' "$work/out" # for its default timeout and single proxy
     fits 20
 }
 
@@ -47,13 +47,13 @@ durability() {
     until_ok 20 reports '"strict is off" in what("manager-durability") and not d["ok"]'
     diagnose 0 "$(promising no-loss)"
     configure synchronous_mode=false
-    until_ok 20 reports '"synchronous_mode is off" in what("manager-durability") and found("sync-set")'
+    until_ok 20 reports '"synchronous_mode is off" in what("sync-set") and not found("manager-durability")'
 }
 
 not_ready() {
     patronictl pause --wait >/dev/null
     diagnose 4
-    shows '"paused" in what("manager") and unchecked("no-watchdog") and found("manager-durability")'
+    shows '"paused" in what("manager") and unchecked("no-watchdog") and found("sync-set")'
     diagnose 4 "$(edited 's/10.77.0.1,/10.77.0.99,/')"
     shows 'found("unreachable") == ["n1"] and found("manager-durability")'
 }

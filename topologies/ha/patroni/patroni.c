@@ -14,6 +14,7 @@
 #include "lib/data/json.h"
 #include "lib/pg/setting_value.h"
 #include "lib/pg/slot_name.h"
+#include "topologies/ha/patroni/patroni_advice.h"
 #include "topologies/ha/patroni/patroni_calls.h"
 #include "topologies/ha/patroni/patroni_cluster.h"
 #include "topologies/ha/patroni/patroni_lock.h"
@@ -356,12 +357,13 @@ const struct ha_driver ha_patroni = {
     .whose = "Patroni",
     .process = "patroni",
     .api_port = 8008,
-    .edit_command = "patronictl edit-config",
     .rebuild_command = "patronictl reinit",
     .uses_dcs = true,
     .owned_settings = owned_settings,
     .inspect = patroni_inspect,
     .predict = predict,
+    .advise = patroni_advise,
+    .change_commands = patroni_change_commands,
     .switchover = patroni_switchover,
     .why_no_promotion = why_no_promotion,
     .begin = patroni_begin,

@@ -11,7 +11,7 @@
 #include "faults/patroni/patroni_keys.h"
 #include "lib/data/json.h"
 
-enum { TTL_MIN = 20, LOOP_WAIT_MIN = 1, RETRY_TIMEOUT_MIN = 3, SECOND_MS = 1000 };
+enum { LOOP_WAIT_MIN = 1, RETRY_TIMEOUT_MIN = 3, SECOND_MS = 1000 };
 /* What no setting gives: allowances for a healthy host. */
 enum { ELECTION_MS = 1000, API_TIMEOUT_MS = 2000, PROMOTION_MS = 1000, RECONNECT_MS = 500 };
 enum { SHUTDOWN_MS = 3000, CRASH_RECOVERY_MS = 5000 };
@@ -48,7 +48,7 @@ static int64_t at_least(int64_t value, int64_t least)
 /* From 3.2 on Patroni keeps loop_wait + 2 * retry_timeout <= ttl, whatever /config says. */
 static void adjust_timeouts(struct patroni_config *config)
 {
-    config->ttl = at_least(config->ttl, TTL_MIN);
+    config->ttl = at_least(config->ttl, PATRONI_TTL_MIN);
     config->loop_wait = at_least(config->loop_wait, LOOP_WAIT_MIN);
     config->retry_timeout = at_least(config->retry_timeout, RETRY_TIMEOUT_MIN);
     if (LOOP_WAIT_MIN + 2 * config->retry_timeout > config->ttl) {
@@ -250,9 +250,9 @@ bool patroni_predict(const struct patroni_config *config, const struct topology 
     return true;
 }
 
-/* ---- advice ---- */
+/* ---- the promise ---- */
 
-static int64_t worst_ms(const struct patroni_config *config, const struct topology *topology)
+int64_t patroni_lost_node_ms(const struct patroni_config *config, const struct topology *topology)
 {
     struct ha_window window = {0};
 
@@ -260,80 +260,48 @@ static int64_t worst_ms(const struct patroni_config *config, const struct topolo
     return window.max_ms;
 }
 
-/* One step faster: ttl goes down first, with the others at most a quarter of it; then loop_wait. */
-static bool hasten(struct patroni_config *config)
-{
-    if (config->ttl <= TTL_MIN)
-        return --config->loop_wait >= LOOP_WAIT_MIN;
-    config->ttl--;
-    if (config->loop_wait > config->ttl / 4)
-        config->loop_wait = config->ttl / 4;
-    if (config->retry_timeout > config->ttl / 4)
-        config->retry_timeout = config->ttl / 4;
-    return true;
-}
-
-/* "ttl to 20, ", or nothing for a value that stays. */
-static const char *change_text(struct arena *arena, const char *name, int64_t from, int64_t to)
-{
-    return from == to ? "" : arena_printf(arena, "%s to %" PRId64 ", ", name, to);
-}
-
-static const char *remedy(struct arena *arena, const struct patroni_config *config,
-                          const struct topology *topology)
-{
-    struct patroni_config faster = *config;
-    /* Longer times cannot keep the promise, and the cluster's own may be of any size. */
-    int64_t too_long = MAX(topology->promise.failover_ms / SECOND_MS, TTL_MIN) + 1;
-
-    faster.ttl = MIN(faster.ttl, too_long);
-    faster.loop_wait = MIN(faster.loop_wait, too_long);
-    while (hasten(&faster))
-        if (worst_ms(&faster, topology) <= topology->promise.failover_ms)
-            return arena_printf(
-                arena, "set %s%s%sor raise promise.failover",
-                change_text(arena, "ttl", config->ttl, faster.ttl),
-                change_text(arena, "loop_wait", config->loop_wait, faster.loop_wait),
-                change_text(arena, "retry_timeout", config->retry_timeout, faster.retry_timeout));
-    return "raise promise.failover, since Patroni accepts no ttl below 20";
-}
-
-static const char *failover_advice(struct arena *arena, const struct patroni_config *config,
-                                   const struct topology *topology)
-{
-    int64_t promise_ms = topology->promise.failover_ms, node_ms = worst_ms(config, topology);
-
-    if (promise_ms == 0 || node_ms <= promise_ms)
-        return NULL;
-    return arena_printf(arena,
-                        "with %sttl %" PRId64 " and loop_wait %" PRId64
-                        " a lost node can stop writes for %.1f s, but the promise is %g s: %s",
-                        config->primary_race_backoff > 0 ? "primary_race_backoff, " : "",
-                        config->ttl, config->loop_wait, (double) node_ms / SECOND_MS,
-                        (double) promise_ms / SECOND_MS, remedy(arena, config, topology));
-}
-
 /* Patroni's manual: loop_wait + primary_start_timeout + loop_wait at worst. */
-static const char *restart_advice(struct arena *arena, const struct patroni_config *config,
-                                  const struct topology *topology)
+int64_t patroni_failed_start_ms(const struct patroni_config *config,
+                                const struct topology *topology)
 {
-    int64_t promise_ms = topology->promise.failover_ms;
     struct patroni_config at_once = *config;
     struct ha_window window = {0};
 
     at_once.primary_start_timeout = 0;
     patroni_predict(&at_once, topology, FAILURE_POSTGRES, &window);
-    int64_t rest_ms = window.max_ms + config->loop_wait * SECOND_MS;
-    int64_t total_ms = rest_ms + config->primary_start_timeout * SECOND_MS;
+    return window.max_ms + (config->loop_wait + config->primary_start_timeout) * SECOND_MS;
+}
+
+static const char *failover_advice(struct arena *arena, const struct patroni_config *config,
+                                   const struct topology *topology)
+{
+    int64_t promise_ms = topology->promise.failover_ms;
+    int64_t node_ms = patroni_lost_node_ms(config, topology);
+
+    if (promise_ms == 0 || node_ms <= promise_ms)
+        return NULL;
+    return arena_printf(arena,
+                        "with %sttl %" PRId64 " and loop_wait %" PRId64
+                        " a lost node can stop writes for %.1f s, but the promise is %g s",
+                        config->primary_race_backoff > 0 ? "primary_race_backoff, " : "",
+                        config->ttl, config->loop_wait, (double) node_ms / SECOND_MS,
+                        (double) promise_ms / SECOND_MS);
+}
+
+static const char *restart_advice(struct arena *arena, const struct patroni_config *config,
+                                  const struct topology *topology)
+{
+    int64_t promise_ms = topology->promise.failover_ms;
+    int64_t total_ms = patroni_failed_start_ms(config, topology);
+
     if (promise_ms == 0 || config->primary_start_timeout == 0 || total_ms <= promise_ms)
         return NULL;
     return arena_printf(arena,
                         "with primary_start_timeout %" PRId64
                         " a crashed primary that does not start again can stop writes for %.1f s, "
-                        "but the promise is %g s: set it to %" PRId64 ", or raise promise.failover",
+                        "but the promise is %g s",
                         config->primary_start_timeout, (double) total_ms / SECOND_MS,
-                        (double) promise_ms / SECOND_MS,
-                        at_least((promise_ms - rest_ms) / SECOND_MS, 0));
+                        (double) promise_ms / SECOND_MS);
 }
 
 static const char *durability_advice(const struct patroni_config *config,
@@ -344,11 +312,10 @@ static const char *durability_advice(const struct patroni_config *config,
     if (!quorum && strcmp(topology->promise.durability, "no-loss") != 0)
         return NULL;
     if (config->synchronous_mode == PATRONI_SYNC_OFF)
-        return "Patroni's synchronous_mode is off, so a failover can lose acknowledged commits: "
-               "set it to on (or quorum, from Patroni 4), or promise durability: local";
+        return "Patroni's synchronous_mode is off, so a failover can lose acknowledged commits";
     if (quorum && !config->synchronous_mode_strict)
         return "Patroni's synchronous_mode_strict is off, so commits stop waiting when no standby "
-               "is left: turn it on, or promise durability: no-loss";
+               "is left";
     return NULL;
 }
 
@@ -358,7 +325,7 @@ struct ha_settings patroni_settings(struct arena *arena, const struct patroni_co
     /* a former leader demotes, rewinds, follows and joins the synchronous set, a cycle each */
     int64_t rejoin_s = config->ttl + 4 * config->loop_wait + 2 * config->retry_timeout;
 
-    return (struct ha_settings){.failover_ms = worst_ms(config, topology),
+    return (struct ha_settings){.failover_ms = patroni_lost_node_ms(config, topology),
                                 .cycle_ms = config->loop_wait * SECOND_MS,
                                 .rejoin_ms = rejoin_s * SECOND_MS,
                                 .reaction_ms = config->retry_timeout * SECOND_MS,

@@ -8,6 +8,8 @@
 
 #include "topologies/ha/ha.h"
 
+enum { PATRONI_TTL_MIN = 20 };
+
 enum patroni_sync { PATRONI_SYNC_OFF, PATRONI_SYNC_ON, PATRONI_SYNC_QUORUM };
 
 struct patroni_config {
@@ -32,6 +34,10 @@ json_t *patroni_other_settings(struct arena *arena, const json_t *json);
 void patroni_read_options(const json_t *json, struct ha_settings *settings);
 bool patroni_predict(const struct patroni_config *config, const struct topology *topology,
                      enum fault_failure failure, struct ha_window *ret_window);
+/* The longest outage after the loss of the primary's node, and when its server cannot start. */
+int64_t patroni_lost_node_ms(const struct patroni_config *config, const struct topology *topology);
+int64_t patroni_failed_start_ms(const struct patroni_config *config,
+                                const struct topology *topology);
 /* Everything but `values` and `watchdog_ms`. */
 struct ha_settings patroni_settings(struct arena *arena, const struct patroni_config *config,
                                     const struct topology *topology);

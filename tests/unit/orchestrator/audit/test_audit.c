@@ -469,7 +469,7 @@ static const struct example {
     {"failover-slow", "with ttl 36", .change = longer_ttl},
     {"failover-slow", "route 21 s", .change = slow_proxy},
     {"manager-overrides", "Patroni uses ttl 20 instead of 10", .change = overridden},
-    {"restart-timeout", "set it to 27,", .change = restart_timeout},
+    {"restart-timeout", "primary_start_timeout 28 ", .change = restart_timeout},
     {"no-watchdog", "Patroni has no watchdog", .change = no_watchdog},
     {"dcs-members", "4 DCS members", .change = even_dcs},
     {"dcs-members", "a single DCS member", .change = single_dcs},

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
-/* Patroni's settings as they are in effect, the predicted failover times, and the advice. */
+/* Patroni's settings as they are in effect, the predicted failover times, and the promise. */
 #include <stdcountof.h>
 #include <stdlib.h>
 
@@ -228,54 +228,15 @@ START_TEST(a_slow_proxy_takes_longer)
 }
 END_TEST
 
-static long number_after(const char *text, const char *words)
-{
-    assert_contains(text, words);
-    return strtol(strstr(text, words) + strlen(words), NULL, 10);
-}
-
-static long advised(const char *advice, const char *words, long present)
-{
-    if (strstr(advice, words) == NULL)
-        return present;
-    ck_assert_int_ne(number_after(advice, words), present);
-    return number_after(advice, words);
-}
-
-static void follow_advice(const char *before)
-{
-    const char *advice = settings_of(before).failover_advice;
-    const struct patroni_config old = config_of(before);
-    long ttl = advised(advice, "set ttl to ", old.ttl),
-         loop = advised(advice, "loop_wait to ", old.loop_wait);
-    long retry = advised(advice, "retry_timeout to ", old.retry_timeout);
-    const char *members =
-        arena_printf(arena, "'synchronous_mode':true,'ttl':%ld,'loop_wait':%ld,'retry_timeout':%ld",
-                     ttl, loop, retry);
-    const struct patroni_config config = config_of(members);
-
-    ck_assert_msg(config.ttl == ttl && config.loop_wait == loop && config.retry_timeout == retry,
-                  "Patroni would correct that: %s", advice);
-    ck_assert_msg(window_of(members, FAILURE_NODE).max_ms <= topology.promise.failover_ms, "%s",
-                  advice);
-    ck_assert_ptr_null(settings_of(members).failover_advice);
-}
-
-START_TEST(the_advised_settings_keep_the_promise)
+START_TEST(timeouts_are_blamed_only_beyond_the_promise)
 {
     static const char slow[] = "'synchronous_mode':true,'ttl':90,'loop_wait':20,'retry_timeout':30";
-    int64_t worst_ms = window_of(slow, FAILURE_NODE).max_ms;
 
     ck_assert_ptr_null(settings_of(slow).failover_advice); /* without a promise */
-    for (int64_t promise_ms = 30000; promise_ms < worst_ms; promise_ms += 1000) {
-        topology.promise.failover_ms = promise_ms;
-        follow_advice(slow);
-    }
-    follow_advice("'synchronous_mode':true,'ttl':99999999999999,'loop_wait':999999999999");
-    topology.promise.failover_ms = worst_ms;
+    topology.promise.failover_ms = window_of(slow, FAILURE_NODE).max_ms;
     ck_assert_ptr_null(settings_of(slow).failover_advice);
-    topology.promise.failover_ms = 15000;
-    assert_contains(settings_of(slow).failover_advice, "no ttl below 20");
+    topology.promise.failover_ms--;
+    assert_contains(settings_of(slow).failover_advice, "with ttl 90 and loop_wait 20");
 }
 END_TEST
 
@@ -295,13 +256,6 @@ START_TEST(the_durability_advice_names_the_setting)
 }
 END_TEST
 
-START_TEST(a_shorter_loop_wait_is_advised_at_the_least_ttl)
-{
-    topology.promise.failover_ms = 28000;
-    follow_advice("'ttl':20," LAB);
-}
-END_TEST
-
 START_TEST(timeouts_are_corrected_only_from_patroni_3_2)
 {
     ck_assert_int_eq(read_as("3.2.0", "'ttl':10").ttl, 20);
@@ -316,6 +270,5 @@ TEST_MAIN("patroni_config", 60, setup, teardown, omitted_settings_have_patronis_
           nothing_is_predicted_where_no_failover_follows,
           a_lost_node_has_the_window_of_pigstys_model,
           ttl_moves_only_the_windows_that_wait_for_the_lock, a_slow_proxy_takes_longer,
-          the_advised_settings_keep_the_promise, the_durability_advice_names_the_setting,
-          a_shorter_loop_wait_is_advised_at_the_least_ttl,
+          timeouts_are_blamed_only_beyond_the_promise, the_durability_advice_names_the_setting,
           timeouts_are_corrected_only_from_patroni_3_2)
