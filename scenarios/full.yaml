@@ -8,14 +8,24 @@ title: Full certification
 scenarios:
   - restore-cluster-backup # first, so that it does not replay the WAL of the others
   - baseline
+  # The parts that every certificate needs.
   - each-member
   - archive-rate
+  - standbys-cut-and-primary-kill
+  - archive-and-primary-kill
+  - power-loss-primary
+  - primary-isolated
+  - both-standbys-loss
+  - memory-to-swap
+  - primary-oom
+  - multixact-sessions
+  - connect-storm-fixed-rate
+  # The others.
   - archive-outage
   - switchover
   - patroni-kill
   - dcs-member-loss
   - primary-dcs-cut
-  - primary-dcs-flaps
   - proxy-restart
   - backend-kill
   - standby-loss
@@ -25,24 +35,17 @@ scenarios:
   - primary-freeze
   - primary-partition
   - lagging-standby-and-primary-kill
-  - standbys-cut-and-primary-kill
-  - archive-and-primary-kill
-  - power-loss-primary
-  - primary-isolated
-  - primary-link-flaps
   - zone-loss
   - standby-stalls
-  - both-standbys-loss
-  - memory-to-swap
-  - primary-oom
-  - multixact-sessions
-  - connect-storm-fixed-rate
   - connection-slots
   - storm-and-primary-kill
   - multixact-and-primary-kill
   - backend-oom-before-checkpoint
   - replay-behind-and-primary-loss
   - backup-and-primary-loss
+  # These are the most likely to leave a member broken.
+  - primary-dcs-flaps
+  - primary-link-flaps
   - disk-stall
   - disk-hung
   - disk-vanished-wal # before a rebuild can move pg_wal to the data volume

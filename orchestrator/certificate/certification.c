@@ -511,6 +511,9 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     enum status status = run_remaining(self, err);
     if (status != STATUS_OK && !(status == STATUS_REFUSED && has_failed_run(self)))
         return status;
+    if (status != STATUS_OK)
+        fprintf(stderr, "the certification has stopped: %s\n  hint: %s\n",
+                terminal_plain(err->message), terminal_plain(err->hint));
     TRY(check_archive(self, err));
     self->entries.archive = self->sequence.archive.report;
     /* An error stays although a reboot in a run may have removed it, as it does a mount option. */

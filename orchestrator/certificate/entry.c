@@ -18,7 +18,9 @@ struct entry entry_of_scenario(const struct scenario *scenario)
                           .optional = scenario->optional,
                           .aims = parts_aimed_at(scenario),
                           .promise_aims = promises_aimed_at(scenario),
-                          .reason = "an earlier scenario ended the certification"};
+                          .reason =
+                              "the certification stopped earlier; repair the cluster, and run the "
+                              "same command again to resume it"};
 }
 
 bool entry_is_final(const struct entry *entry)
@@ -126,6 +128,23 @@ static const char *reason_of(const struct result *result, enum entry_state state
     return result->reason;
 }
 
+static enum entry_harm harm_of(const struct result *result)
+{
+    enum entry_harm harm = HARM_OTHER;
+
+    if (result->figures.commits.verified && result->figures.commits.lost > 0)
+        return HARM_COMMITS;
+    EACH (slot, result->checks) {
+        if (!slot->counts || slot->result.verdict != VERDICT_FAIL || slot->cut_short)
+            continue;
+        if (slot->check->guards_data || slot->check->finds_damage)
+            return HARM_DATA;
+        if (slot == result_check(result, "failover-time"))
+            harm = HARM_OUTAGE;
+    }
+    return RECORD_LAST(result->analysis->record, recovery_timeout) != NULL ? HARM_MEMBER : harm;
+}
+
 static bool has_old_page_check(const struct record *record)
 {
     RECORD_EACH (record, integrity, check)
@@ -180,6 +199,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
     entry->tested = entry_has_decided(entry) ? parts_tested_by(result) : 0;
     entry->passed = entry->state == ENTRY_FAILED ? parts_passed_by(result) & entry->tested : 0;
     entry->lost = result->figures.commits.verified ? result->figures.commits.lost : 0;
+    entry->harm = harm_of(result);
     promises_take(arena, entry, result);
     if (!entry_has_decided(entry) && entry->broken != NULL) {
         entry->state = ENTRY_FAILED;

@@ -26,6 +26,9 @@ struct entry_member {
     const char *text;
 };
 
+/* How bad a failure is, the worst last. */
+enum entry_harm { HARM_OTHER, HARM_OUTAGE, HARM_MEMBER, HARM_DATA, HARM_COMMITS };
+
 struct entry {
     const char *name, *title;
     bool optional;
@@ -37,6 +40,7 @@ struct entry {
     const char *limit_reason;
     struct texts warnings;
     enum entry_state state;
+    enum entry_harm harm;
     const char *reason;
     const char *note;               /* what qualifies its parts and checks, or NULL */
     const char *directory, *sha256; /* of a final run, within the certificate's directory */

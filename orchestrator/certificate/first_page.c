@@ -83,6 +83,21 @@ static const char *unstated_promises(const struct making *self)
     return names;
 }
 
+/* The names of all gaps with this one's cause and reason, or NULL unless it is the first. */
+static const char *gaps_like(const struct making *self, const struct certified_gap *gap)
+{
+    const char *names = NULL;
+
+    EACH (other, self->certificate->not_tested) {
+        if (other->cause != gap->cause || strcmp(other->reason, gap->reason) != 0)
+            continue;
+        if (other < gap)
+            return NULL;
+        names = joined(self->arena, names, other->name);
+    }
+    return names;
+}
+
 static void add_gaps(struct making *self)
 {
     const char *outside = NULL, *unstated = unstated_promises(self);
@@ -90,9 +105,9 @@ static void add_gaps(struct making *self)
     EACH (gap, self->certificate->not_tested)
         if (gap->cause == GAP_OUTSIDE)
             outside = joined(self->arena, outside, gap->name);
-        else if (gap->cause != GAP_WAIVED)
+        else if (gap->cause != GAP_WAIVED && gaps_like(self, gap) != NULL)
             add(self->arena, &self->page.gaps, "not tested",
-                arena_printf(self->arena, "%s%s (%s)", gap->name,
+                arena_printf(self->arena, "%s%s (%s)", gaps_like(self, gap),
                              gap->cause == GAP_OPTIONAL ? ", which is optional" : "", gap->reason));
     if (outside != NULL)
         add(self->arena, &self->page.gaps, "not tested",

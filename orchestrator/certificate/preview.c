@@ -46,6 +46,8 @@ static bool put_failures(struct arena *arena, const struct entries *entries, str
         certificate_line(out, "cannot pass", objection->text);
     if (failure != NULL && objections.count == 0)
         certificate_line(out, "cannot pass", failure);
+    if (objections.count > 0)
+        certificate_line(out, "fix", "`ordeal doctor` prints what to change");
     return failure != NULL;
 }
 

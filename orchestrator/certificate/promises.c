@@ -145,7 +145,8 @@ static void explain_gap(struct arena *arena, const struct entries *entries, enum
         if ((entry->promise_aims & 1U << kind) != 0 && row->cause == GAP_OUTSIDE) {
             row->cause = GAP_MISSING;
             row->text = arena_printf(arena, "%s would test it (%s)", entry->name,
-                                     entry->state == ENTRY_PASSED   ? "it passed without doing so"
+                                     entry->state == ENTRY_PASSED    ? "it passed without doing so"
+                                     : entry->state == ENTRY_NOT_RUN ? "it was not run"
                                      : entry->state == ENTRY_FAILED ? "it failed for another reason"
                                                                     : entry->reason);
         }

@@ -16,13 +16,23 @@ static bool leaves_doubt(const struct entry *entry)
            !(entry->state == ENTRY_UNSUPPORTED && entry->optional);
 }
 
-static const struct entry *first_failure(const struct entries *entries, uint64_t conditions)
+static bool has_failure(const struct entries *entries, uint64_t conditions)
 {
     EACH (entry, *entries)
-        if (entry->state == ENTRY_FAILED &&
-            (conditions == 0 || (entry->tested & ~entry->passed & conditions) != 0))
-            return entry;
-    return NULL;
+        if (entry->state == ENTRY_FAILED && (entry->tested & ~entry->passed & conditions) != 0)
+            return true;
+    return false;
+}
+
+/* Of equally bad ones, the first. */
+static const struct entry *worst_failure(const struct entries *entries)
+{
+    const struct entry *worst = NULL;
+
+    EACH (entry, *entries)
+        if (entry->state == ENTRY_FAILED && (worst == NULL || entry->harm > worst->harm))
+            worst = entry;
+    return worst;
 }
 
 /* ---- parts ---- */
@@ -42,7 +52,7 @@ static bool is_tested(const struct entries *entries, const struct certificate_pa
 
     EACH (entry, *entries) {
         if ((entry->aims & part->conditions) != 0 && leaves_doubt(entry))
-            return first_failure(entries, part->conditions) != NULL;
+            return has_failure(entries, part->conditions);
         tested |= entry->tested;
     }
     return (tested & part->conditions) == part->conditions;
@@ -52,14 +62,21 @@ static const char *why_untested(struct arena *arena, const struct entries *entri
                                 const struct certificate_part *part)
 {
     OWNED_BUFFER struct buffer text = BUFFER(1 << 20);
+    const char *stopped = NULL; /* the same for all that were not run */
 
-    EACH (entry, *entries)
-        if ((entry->aims & part->conditions) != 0 && entry->state != ENTRY_PASSED &&
-            (entry->tested & part->conditions) == 0)
+    EACH (entry, *entries) {
+        if ((entry->aims & part->conditions) == 0 || entry->state == ENTRY_PASSED ||
+            (entry->tested & part->conditions) != 0)
+            continue;
+        if (entry->state == ENTRY_NOT_RUN)
+            stopped = entry->reason;
+        else
             buffer_printf(&text, "%s%s: %s", text.length > 0 ? "; " : "", entry->name,
                           entry->reason);
-    return text.length > 0 ? arena_strdup(arena, buffer_text(&text))
-                           : arena_printf(arena, "no scenario %s", part->needs);
+    }
+    if (text.length > 0)
+        return arena_strdup(arena, buffer_text(&text));
+    return stopped != NULL ? stopped : arena_printf(arena, "no scenario %s", part->needs);
 }
 
 static json_t *testers_json(const struct entries *entries, const struct certificate_part *part)
@@ -113,7 +130,7 @@ static json_t *part_verdict_json(const struct entries *entries, const struct cer
     bool has_gap =
         (part->conditions & TESTS_ARCHIVE) != 0 && archive_report_fails(&entries->archive);
     enum test_verdict verdict =
-        has_gap || first_failure(entries, part->conditions) != NULL ? TEST_FAIL : TEST_PASS;
+        has_gap || has_failure(entries, part->conditions) ? TEST_FAIL : TEST_PASS;
 
     return json_pack("{s:s, s:s, s:s, s:o}", "name", part->name, "title", title_of(entries, part),
                      "verdict",
@@ -220,24 +237,22 @@ struct objections verdict_objections(struct arena *arena, const struct entries *
     return found;
 }
 
-/* Lost commits come before any other failure. */
 const char *verdict_failure(struct arena *arena, const struct entries *entries)
 {
     const struct objections objections = verdict_objections(arena, entries);
     const struct promise_rows promises = promise_rows(arena, entries);
-    const struct entry *failed = first_failure(entries, 0);
+    const struct entry *failed = worst_failure(entries);
 
-    EACH (entry, *entries)
-        if (entry->state == ENTRY_FAILED && entry->lost > 0)
-            return arena_printf(arena, "%s: %s", entry->name, entry->reason);
+    if (failed != NULL && failed->harm == HARM_COMMITS)
+        return arena_printf(arena, "%s: %s", failed->name, failed->reason);
+    if (archive_report_fails(&entries->archive) && (failed == NULL || failed->harm < HARM_DATA))
+        return archive_report_failure(arena, &entries->archive);
     if (failed != NULL)
         return arena_printf(
             arena, "%s%s%s: %s", entries->asynchronous != NULL ? objections.items[0].text : "",
             entries->asynchronous != NULL ? "; " : "", failed->name, failed->reason);
     if (objections.count > 0)
         return objections.items[0].text;
-    if (archive_report_fails(&entries->archive))
-        return archive_report_failure(arena, &entries->archive);
     if (entries->wal_shortfall != NULL)
         return entries->wal_shortfall;
     EACH (promise, promises)

@@ -88,16 +88,41 @@ static bool hung_until_undo(const struct failover *f, const struct incident *inc
            (fault_causes(kind, fault->params.json, NULL) & CAUSES_BLOCKED_WRITES) != 0;
 }
 
+/* The seconds for which the manager waits for a primary that is down, if the limit is shorter. */
+static int64_t excessive_start_timeout(const struct failover *f, const struct incident *incident)
+{
+    const struct event_ha_settings *manager = RECORD_LAST(f->record, ha_settings);
+    int64_t seconds =
+        manager != NULL ? values_int(manager->values, "primary_start_timeout").value : 0;
+
+    if (incident->fault == NULL || incident->failover || f->max_ns == 0 ||
+        seconds < f->max_ns / NS_PER_SECOND)
+        return 0;
+    RECORD_EACH (f->record, member, member)
+        if (member->role == MEMBER_DOWN && strcmp(member->node, incident->fault->node) == 0)
+            return seconds;
+    return 0;
+}
+
 /* ": CAUSE" when the endpoint is to blame, and the largest phase if it is known. */
 static const char *cause_text(const struct failover *f, const struct incident *incident)
 {
     const char *cause = failover_endpoint_cause(f, incident);
     const char *text = cause == NULL ? "" : arena_printf(f->arena, ": %s", cause);
     const struct outage_phases *phases = incident->phases;
+    const struct event_ha_settings *manager = RECORD_LAST(f->record, ha_settings);
 
     if (hung_until_undo(f, incident))
-        return ": there was no failover, and only Ordeal's undo ended the outage "
-               "(see docs/how-to/survive-a-hung-drive.md)";
+        return arena_printf(
+            f->arena,
+            ": there was no failover, and only Ordeal's undo ended the outage%s "
+            "(see docs/how-to/survive-a-hung-drive.md)",
+            manager != NULL && manager->watchdog_ms == 0 ? "; the HA manager has no watchdog" : "");
+    if (excessive_start_timeout(f, incident) > 0)
+        text = arena_printf(f->arena,
+                            "%s; no standby is promoted while the primary may still start, which "
+                            "is primary_start_timeout = %lld s",
+                            text, (long long) excessive_start_timeout(f, incident));
     if (outlasted_stress(f, incident))
         text = arena_printf(f->arena, "%s; nothing was committed until Ordeal ended %s", text,
                             incident->fault->fault);

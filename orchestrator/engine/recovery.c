@@ -19,6 +19,7 @@
 #include "orchestrator/engine/steps/action.h"
 #include "orchestrator/engine/steps/last_copy.h"
 #include "orchestrator/engine/steps/last_undo.h"
+#include "orchestrator/engine/stuck_standbys.h"
 
 /* A brownout is over after 10 s of ordinary service: a check that limits it must see them. */
 enum { AFTER_LOAD_MS = 3000, BROWNOUT_LOAD_MS = 11000 };
@@ -456,7 +457,7 @@ static enum status await_reaction_after_abort(struct engine *engine, struct erro
 }
 
 /* The recovery has failed, and that stays in the journal. But the cluster is not left down. */
-static enum status recover_with_old_data(struct engine *engine, struct error *err)
+static enum status recover_again(struct engine *engine, struct error *err)
 {
     engine->recovery->again = true;
     engine_allow_interrupt(engine, true);
@@ -488,7 +489,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     run_part_end(engine, &part_workload); /* what follows would count against the service */
     takeover_examine_rebuilt(engine);
     if (last_undo_all(engine) && status != STATUS_OK && !engine_hurried(engine))
-        status = recover_with_old_data(engine, err);
+        status = recover_again(engine, err);
     injections_end(engine);
     if (keep_settings)
         run_part_end(engine, &part_settings);
@@ -497,5 +498,10 @@ enum status recovery_run(struct engine *engine, struct error *err)
     if (keep_settings)
         recovery_undo_unknown(engine);
     run_part_end(engine, &part_alerts);
+    if (status == STATUS_TIMEOUT && engine->options->certifying && !engine_aborted(engine) &&
+        stuck_standbys_restart(engine)) {
+        status = recover_again(engine, err);
+        engine->recovered = status == STATUS_OK;
+    }
     return status == STATUS_OK ? await_reaction_after_abort(engine, err) : status;
 }

@@ -45,11 +45,15 @@ bool part_ends_all(const struct part *part)
 
 const char *part_damage(struct arena *arena, const struct part *parts, size_t count)
 {
-    for (const struct part *part = parts; part < parts + count; part++)
+    for (const struct part *part = parts; part < parts + count; part++) {
+        if (part->restarted != NULL)
+            return arena_printf(arena, "%s recovered from %s only by a restart", part->restarted,
+                                part->name);
         EACH (found, part->checks)
             if (found->verdict == VERDICT_FAIL && check_find(found->name)->finds_damage)
                 return arena_printf(arena, "the check %s failed in %s: %s", found->name, part->name,
                                     found->text);
+    }
     return NULL;
 }
 
@@ -179,6 +183,9 @@ static void take_context(struct arena *arena, struct part *part, const struct re
         LIST_ADD(arena, part->outcomes, arena_strdup(arena, result->copy->text));
     if (result->verdict == RUN_REFUSED)
         return;
+    RECORD_EACH (result->analysis->record, member_restarted, restart)
+        if (restart->failure == NULL)
+            part->restarted = arena_strdup(arena, restart->node);
     part->timeline = small_timeline_of(arena, result);
     part->limit = limit_of(arena, result->analysis, &result->figures.availability);
     part->conditions.json = json_own(arena, conditions_json(&result->conditions));

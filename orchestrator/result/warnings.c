@@ -153,6 +153,13 @@ void result_find_warnings(struct result *result)
     add_journaled(result, true);
     if (result->figures.attempts != NULL)
         add_first_attempts(result, result->figures.attempts);
+    RECORD_EACH (result->analysis->record, member_restarted, restart)
+        if (restart->failure != NULL)
+            texts_add(result->arena, &result->warnings, "could not restart %s: %s", restart->node,
+                      restart->failure);
+        else
+            texts_add(result->arena, &result->warnings,
+                      "Ordeal has restarted %s, and erases no volume afterward", restart->node);
     RECORD_EACH (result->analysis->record, member_rebuilt, why)
         texts_add(result->arena, &result->warnings, "%s had to be rebuilt; %s", why->node,
                   cause_of_rebuild(result->arena, why));

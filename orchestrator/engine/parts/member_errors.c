@@ -75,6 +75,8 @@ static const char *repair_by_state(const struct ha_state *state, const struct ha
         return "end it with `pg_ctl stop -m immediate`, and " REJOIN;
     if (role_is_stopping(member))
         return "end it with `pg_ctl stop -m immediate`, and start it unless its HA manager does";
+    if (member->server.receiver_wait != NULL)
+        return "check that it can reach the primary, and restart its PostgreSQL";
     return member->server.replay_paused ? "resume its replay" : NULL;
 }
 

@@ -460,6 +460,22 @@ START_TEST(a_failure_outranks_all)
 }
 END_TEST
 
+START_TEST(the_reason_is_the_worst_failure)
+{
+    struct run_builder *stuck = run_standard(&(struct run_plan){0});
+    struct entries entries = complete();
+
+    run_event_in_time(
+        stuck, RUN_END_MS, "recovery.timeout",
+        json_pack("{s:i, s:[], s:s, s:s}", "ms", 9, "missing", "text", "", "whose", ""));
+    entries.items[SWAP] = (struct entry){.name = "first", .state = ENTRY_FAILED, .reason = "p99"};
+    entries.items[OOM] = entry_of(slow("checks", false, 6000));
+    expect(&entries, "FAIL", "run: failover-time");
+    entries.items[entries.count - 1] = entry_of(stuck);
+    expect(&entries, "FAIL", "run: recovery");
+}
+END_TEST
+
 static const char *part_verdict(const struct entries *entries, size_t part)
 {
     const json_t *parts = json_object_get(json_own(arena, verdict_json(arena, entries)), "parts");
@@ -561,8 +577,8 @@ TEST_MAIN("certificate verdict", 120, setup, teardown, coverage_follows_from_the
           the_worst_moment_is_required_only_by_a_profile_that_has_it,
           some_parts_are_required_only_where_possible, an_archive_without_a_restore_is_untested,
           another_scenario_replaces_only_an_unsupported_one, a_failure_outranks_all,
-          retry_gets_no_run_that_has_measured_a_failure, a_check_that_was_made_in_part_is_noted,
-          a_part_needs_its_failure_and_not_only_its_role, a_part_has_the_verdict_of_its_own_checks,
-          a_failed_run_can_pass_a_part, every_error_about_the_cluster_fails_it,
-          nothing_run_is_no_pass, changes_are_told_from_what_is_unknown,
-          the_summary_has_no_control_characters)
+          the_reason_is_the_worst_failure, retry_gets_no_run_that_has_measured_a_failure,
+          a_check_that_was_made_in_part_is_noted, a_part_needs_its_failure_and_not_only_its_role,
+          a_part_has_the_verdict_of_its_own_checks, a_failed_run_can_pass_a_part,
+          every_error_about_the_cluster_fails_it, nothing_run_is_no_pass,
+          changes_are_told_from_what_is_unknown, the_summary_has_no_control_characters)
