@@ -99,7 +99,11 @@ PROGRAMS := $(addprefix $(BUILD)/,ordeal ordeald ordeal-guardian $(HELPERS))
 .DELETE_ON_ERROR:
 .PRECIOUS: $(BUILD)/%.o
 
-all: $(PROGRAMS)
+all: $(PROGRAMS) $(BUILD)/drive-probe
+
+# A lab's nodes see the directory of the programs.
+$(BUILD)/drive-probe: packaging/drive-probe
+	@install -D $< $@
 
 # `ordeal deploy` puts libraries into lib/ beside the agent. Unlike RUNPATH, RPATH also applies to theirs.
 $(PROGRAMS): private override LDFLAGS += -Wl,--disable-new-dtags,-rpath,'$$ORIGIN/lib' -Wl,--as-needed

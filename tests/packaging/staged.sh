@@ -32,6 +32,8 @@ expect 0 installed staged install
 [ -z "$(find "$stage" ! -type l \( ! -perm -004 -o -perm /022 \))" ] || fail "the modes depend on the umask"
 grep -rlF "$stage" "$stage" && fail "DESTDIR is in a file"
 grep -q "^ExecStart=$prefix/lib/ordeal/ordeald" "$root/lib/systemd/system/ordeald.service" || fail "the unit's command"
+grep -q "^ExecStart=$prefix/lib/ordeal/drive-probe " "$root/lib/systemd/system/ordeal-drive-probe.service" &&
+    [ -x "$root/lib/ordeal/drive-probe" ] || fail "the drive probe"
 
 # It works wherever it is moved to, and beside directories that are called like scenarios and labs.
 mv "$stage" "$work/moved"

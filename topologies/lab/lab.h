@@ -44,6 +44,7 @@
 #define USER_LOAD "ordeal_load"
 #define USER_REPLICATION "ordeal_replication"
 #define DATABASE_LOAD "ordeal"
+#define LAB_APPLICATION "app" /* its role and its database */
 
 enum { LAB_AGENT_PORT = 7432, LAB_NODES_MAX = 16 };
 /* The roles of nodes that boot: the power node is the supervisor itself. */
@@ -74,6 +75,7 @@ struct lab_manager {
     const char *name, *title; /* as in a topology; for sentences */
     const char *const *environment;
     const char *config, *log; /* on a node; it starts as soon as `config` exists */
+    const char *errors;       /* the file for its stderr, which its servers inherit */
     int64_t promise_ms;       /* the shortest failover that it can promise in a lab */
     int api_port;             /* HAProxy checks there */
     const char *primary_path; /* that only the primary answers with status 200 */
@@ -97,8 +99,14 @@ struct lab_spec {
         const struct lab_manager *daemon; /* NULL: the lab starts PostgreSQL itself */
         const char *version;              /* the daemon's; NULL: the one that make installs */
         bool watchdog;                    /* the daemon's */
+        int64_t drive_probe_ms;           /* its limit; 0: no probe runs */
         struct lab_settings settings;     /* of its dynamic configuration */
     } ha;
+    struct {
+        const char *wal_rate; /* as the file has it, or NULL */
+        bool application;
+    } load;
+    struct lab_settings kernel; /* of the database nodes */
     const char *storage; /* where the volumes lie: "memory", "disk", or "auto" until lab_up() */
     int64_t version, port;
     const char *bin; /* folder of PostgreSQL's programs; NULL: where the host has that version */

@@ -27,7 +27,8 @@ static constexpr int64_t MIB = INT64_C(1024) * 1024;
 struct sections {
     const char *schema, *name;
     const char *storage;
-    const struct yaml_node *promise, *ha, *database, *archive, *nodes, *read_endpoint;
+    const struct yaml_node *promise, *ha, *database, *archive, *nodes, *read_endpoint, *load,
+        *kernel;
 };
 
 #define FIELD(of, key, kind, member, ...)                                                          \
@@ -37,6 +38,12 @@ struct sections {
 
 static const struct yaml_field read_endpoint_fields[] = {
     SPEC_FIELD("check", YAML_TEXT, read_check, .required = true),
+    {.type = YAML_END},
+};
+
+static const struct yaml_field load_fields[] = {
+    SPEC_FIELD("wal-rate", YAML_TEXT, load.wal_rate),
+    SPEC_FIELD("application", YAML_BOOLEAN, load.application),
     {.type = YAML_END},
 };
 
@@ -389,6 +396,8 @@ const struct yaml_field lab_file_fields[] = {
     FIELD(struct sections, "read-endpoint", YAML_NODE, read_endpoint,
           .fields = read_endpoint_fields),
     FIELD(struct sections, "archive", YAML_NODE, archive, .fields = archive_fields),
+    FIELD(struct sections, "load", YAML_NODE, load, .fields = load_fields),
+    FIELD(struct sections, "kernel", YAML_NODE, kernel),
     FIELD(struct sections, "nodes", YAML_NODE, nodes, .fields = node_fields, .list = true,
           .required = true),
     {.type = YAML_END},
@@ -406,6 +415,30 @@ static void read_consumers(const struct sections *sections, struct lab_spec *spe
     if (spec->read_check != NULL &&
         (spec->read_check[0] != '/' || strpbrk(spec->read_check, " \t\r\n#'\"\\") != NULL))
         yaml_complain(errors, sections->read_endpoint, "check must be a path such as /replica");
+}
+
+static void read_load(const struct yaml_node *section, struct lab_spec *spec,
+                      struct yaml_errors *errors)
+{
+    struct error error = {0};
+    int64_t rate = 0;
+
+    if (section != NULL)
+        yaml_read(section, load_fields, spec, errors);
+    if (spec->load.wal_rate != NULL &&
+        units_throughput(spec->load.wal_rate, &rate, &error) != STATUS_OK)
+        yaml_complain(errors, section, "wal-rate: %s; %s", error.message, error.hint);
+}
+
+/* Other settings could be those of the host. */
+static void read_kernel(struct arena *arena, const struct yaml_node *section, struct lab_spec *spec,
+                        struct yaml_errors *errors)
+{
+    spec->kernel = lab_read_settings(arena, section, "the kernel", errors);
+    for (size_t i = 0; i < spec->kernel.count; i++)
+        if (strncmp(spec->kernel.names[i], "net.ipv4.tcp_", strlen("net.ipv4.tcp_")) != 0)
+            yaml_complain(errors, section->keys[i], "%s: a lab can set only net.ipv4.tcp_*",
+                          spec->kernel.names[i]);
 }
 
 static void read_root(struct arena *arena, const struct yaml_node *root, const char *manager,
@@ -432,6 +465,8 @@ static void read_root(struct arena *arena, const struct yaml_node *root, const c
         read_nodes(arena, sections.nodes, spec, errors);
     lab_read_ha(arena, root, manager, spec, errors);
     read_consumers(&sections, spec, errors);
+    read_load(sections.load, spec, errors);
+    read_kernel(arena, sections.kernel, spec, errors);
 }
 
 struct lab_spec *lab_spec_read(struct arena *arena, const char *path, const struct yaml_node *root,

@@ -25,6 +25,7 @@ const struct yaml_field lab_ha_fields[] = {
     FIELD("management-network", YAML_BOOLEAN, spec.ha.management_network),
     FIELD("detect", YAML_DURATION, spec.ha.detect_ms, .minimum = 50, .maximum = 600000),
     FIELD("watchdog", YAML_BOOLEAN, spec.ha.watchdog),
+    FIELD("drive-probe", YAML_DURATION, spec.ha.drive_probe_ms, .minimum = 2000, .maximum = 600000),
     FIELD("settings", YAML_NODE, settings),
     {.type = YAML_END},
 };
@@ -134,11 +135,12 @@ void lab_read_ha(struct arena *arena, const struct yaml_node *root, const char *
             spec->failover_ms = spec->ha.daemon->promise_ms;
         if (spec->node_count > 0)
             place_services(yaml_get(root, "nodes"), spec, errors);
-    } else if (spec->ha.watchdog || read.settings != NULL ||
+    } else if (spec->ha.watchdog || spec->ha.drive_probe_ms > 0 || read.settings != NULL ||
                lab_count(spec, ROLE_DCS) + lab_count(spec, ROLE_PROXY) > 0) {
         yaml_complain(
             errors, section != NULL ? section : root,
-            "watchdog, settings and the roles dcs and proxy need Patroni, but the manager is %s",
+            "drive-probe, watchdog, settings and the roles dcs and proxy need Patroni, but the "
+            "manager is %s",
             spec->ha.manager);
     }
 }

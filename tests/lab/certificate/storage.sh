@@ -4,12 +4,11 @@
 # takes: 140 s
 # limit: 1800 s
 # A failed, a stalled and a hung drive, and the power loss of all nodes, are certified with the built-in failover.
-# The soak adds Patroni, which passes the hung drive only with the documented probe.
+# The soak adds Patroni, which passes the hung drive only with the drive probe.
 #
 # usage: tests/lab/certificate/storage.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-storage-$$"
 . tests/support/certificate.sh
-. tests/support/drive_probe.sh
 
 certify_storage() { # CODE OPTION...
     certify "$1" --profile "$work/profile.yaml" --without swap,oom,multixact,connection-storm,node-kill,archive "${@:2}"
@@ -36,8 +35,8 @@ case_patroni() {
 }
 
 case_remedy() {
-    lab_up -t topologies/lab-patroni-watchdog.yaml
-    start_drive_probes
+    sed 's/^  watchdog: yes/&\n  drive-probe: 10s/' topologies/lab-patroni-watchdog.yaml >"$work/lab.yaml"
+    lab_up -t "$work/lab.yaml"
     profile 'disk-stall, disk-hung'
     certify_storage 0
     states 'p["hung-drive"]["verdict"] == "pass" and "the watchdog reset" in s["disk-hung"]["note"]'

@@ -77,8 +77,23 @@ static enum status set_name(const struct node_boot *boot, struct error *err)
     return STATUS_OK;
 }
 
+static enum status set_kernel(const char *name, const char *value, struct error *err)
+{
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_FD int fd = open(arena_printf(arena, "/proc/sys/net/ipv4/%s", name + strlen("net.ipv4.")),
+                           O_WRONLY | O_CLOEXEC);
+
+    if (fd < 0 || write(fd, value, strlen(value)) < 0)
+        return error_system(err, "could not set %s to %s", name, value);
+    return STATUS_OK;
+}
+
 static enum status network_up(const struct node_boot *boot, struct error *err)
 {
+    const struct lab_settings *kernel = &boot->spec->kernel;
+
+    for (size_t i = 0; (boot->node->roles & ROLE_DATABASE) != 0 && i < kernel->count; i++)
+        TRY(set_kernel(kernel->names[i], kernel->values[i], err));
     TRY(switch_node_up(boot->node->address, err));
     return switch_limit("eth0", boot->node->link_rate, err);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "topologies/lab/node/services.h"
 
+#include <string.h>
+
 #include "topologies/lab/node/node.h"
 #include "topologies/lab/node/node_mounts.h"
 #include "topologies/lab/programs.h"
@@ -16,6 +18,27 @@ static struct lab_service service(const char *name, const char *const *argv, con
     return (struct lab_service){
         .name = name,
         .spec = {.argv = argv, .user = user, .cgroup = cgroup, .inherit_output = true}};
+}
+
+static const char *const *manager_argv(struct arena *arena, const struct lab_spec *lab)
+{
+    const char *const *own = lab_manager_argv(arena, lab);
+    const char *argv[] = {"sh",   "-c", "exec \"$@\" 2>>\"$0\"", lab->ha.daemon->errors, own[0],
+                          own[1], NULL};
+
+    return memcpy(arena_alloc(arena, sizeof argv), argv, sizeof argv);
+}
+
+static const char *const *drive_probe_argv(struct arena *arena, const struct lab_spec *lab,
+                                           const struct lab_node *node)
+{
+    const char **argv = arena_array(arena, 5, sizeof *argv);
+
+    argv[0] = NODE_PROGRAMS "/drive-probe";
+    argv[1] = arena_printf(arena, "%d", (int) (lab->ha.drive_probe_ms / 1000));
+    argv[2] = NODE_DATA;
+    argv[3] = node->wal_bytes > 0 ? NODE_WAL : NULL;
+    return argv;
 }
 
 size_t lab_services(struct arena *arena, const struct lab_spec *lab, const struct lab_node *node,
@@ -46,10 +69,15 @@ size_t lab_services(struct arena *arena, const struct lab_spec *lab, const struc
             service("HAProxy", haproxy, NULL, lab_cgroup(arena, lab->name, node->name, "haproxy"));
     /* In PostgreSQL's cgroup, as under systemd, where both belong to one unit. */
     if (lab->ha.daemon != NULL && (node->roles & ROLE_DATABASE) != 0) {
-        *next = service(lab->ha.daemon->title, lab_manager_argv(arena, lab), "postgres",
+        *next = service(lab->ha.daemon->title, manager_argv(arena, lab), "postgres",
                         lab_cgroup(arena, lab->name, node->name, "postgres"));
         next->spec.env = lab->ha.daemon->environment;
         next++->condition = lab->ha.daemon->config;
+        if (lab->ha.drive_probe_ms > 0) {
+            *next =
+                service("the drive probe", drive_probe_argv(arena, lab, node), "postgres", NULL);
+            next++->condition = lab->ha.daemon->config;
+        }
     }
     return (size_t) (next - ret_list);
 }

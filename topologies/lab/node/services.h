@@ -6,7 +6,7 @@
 #include "lib/os/process.h"
 #include "topologies/lab/lab.h"
 
-enum { LAB_SERVICES_MAX = 7 };
+enum { LAB_SERVICES_MAX = 8 };
 
 struct lab_service {
     const char *name;

@@ -86,6 +86,18 @@ static void put_promise(struct buffer *text, const struct lab_spec *spec)
                   spec->ha.promote, spec->ha.rebuild);
 }
 
+static void put_load(struct buffer *text, const struct lab_spec *spec)
+{
+    if (spec->load.wal_rate != NULL || spec->load.application)
+        buffer_puts(text, "load:\n");
+    if (spec->load.wal_rate != NULL)
+        buffer_printf(text, "  wal-rate: %s\n", spec->load.wal_rate);
+    if (spec->load.application)
+        buffer_puts(text, "  programs:\n    - { name: app, user: " LAB_APPLICATION
+                          ", database: " LAB_APPLICATION ", password-file: " NODE_SECRETS
+                          "/load.pass }\n");
+}
+
 static void put_control(struct buffer *text, const struct lab_spec *spec, pid_t supervisor)
 {
     buffer_printf(text, "control:\n  network-namespace: " LAB_NETWORK "\n", (int) supervisor);
@@ -226,6 +238,7 @@ void topology_file_text(const struct lab_spec *spec, const struct lab_programs *
                   "boot-time: 60s\n",
                   spec->name);
     put_promise(text, spec);
+    put_load(text, spec);
     put_control(text, spec, supervisor);
     put_database(text, spec);
     put_archive(text, spec);

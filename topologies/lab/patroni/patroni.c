@@ -80,7 +80,7 @@ static enum status await_members(void *argument, struct error *err)
     error_set(err, STATUS_TIMEOUT,
               "after %d s Patroni does not have %d running members, %d synchronous",
               MEMBERS_MS / 1000, awaited->members, awaited->synchronous);
-    up_add_tail(&awaited->leader, NODE_SYSTEM "/node.log", err);
+    up_add_tail(&awaited->leader, PATRONI_ERRORS, err);
     up_add_tail(&awaited->leader, PATRONI_LOG, err);
     return STATUS_TIMEOUT;
 }
@@ -109,6 +109,7 @@ const struct lab_manager lab_patroni = {
     .environment = (const char *const[]){"LC_ALL=C.UTF-8", PG_OWN_OOM_SCORES, NULL},
     .config = PATRONI_CONFIG,
     .log = PATRONI_LOG,
+    .errors = PATRONI_ERRORS,
     .promise_ms = 45000, /* with the lab's settings it needs up to 30 s to replace a lost node */
     .api_port = PATRONI_PORT,
     .primary_path = "/primary",

@@ -8,6 +8,7 @@
 #define NODE_PATRONI NODE_SYSTEM "/patroni"
 #define PATRONI_CONFIG NODE_PATRONI "/patroni.yml"
 #define PATRONI_LOG NODE_PATRONI "/patroni.log"
+#define PATRONI_ERRORS NODE_PATRONI "/stderr.log"
 #define WATCHDOG_DEVICE "/run/ordeal/watchdog"
 enum { PATRONI_PORT = 8008 };
 

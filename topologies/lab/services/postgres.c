@@ -246,6 +246,11 @@ void lab_postgres_first_sql(const struct lab_spec *spec, const struct lab_node *
                   "CREATE ROLE " USER_REPLICATION " LOGIN REPLICATION PASSWORD '%s'\n"
                   "CREATE DATABASE " DATABASE_LOAD " OWNER " USER_LOAD "\n",
                   passwords->admin.secret, passwords->load.secret, passwords->replication.secret);
+    if (spec->load.application)
+        buffer_printf(text,
+                      "CREATE ROLE " LAB_APPLICATION " LOGIN PASSWORD '%s'\n"
+                      "CREATE DATABASE " LAB_APPLICATION " OWNER " LAB_APPLICATION "\n",
+                      passwords->load.secret);
     for (size_t i = 0; i < countof(rewind_functions); i++)
         buffer_printf(text, "GRANT EXECUTE ON FUNCTION pg_catalog.%s TO " USER_REPLICATION "\n",
                       rewind_functions[i]);
