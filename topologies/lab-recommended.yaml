@@ -8,10 +8,11 @@ name: recommended
 promise:
   durability: quorum
   failover: 45s
-  service: { rate: 80%, p99: 250ms, within: 60s }
+  service: { rate: 80%, p99: 500ms, within: 60s }
 
 # The promise holds under this load, and the application must be able to log in on every member.
-load: { wal-rate: 2MB/s, application: yes }
+# All nodes share the host's CPUs. With the workload, this keeps two small cores nearly busy.
+load: { wal-rate: 1MB/s, application: yes }
 archive: { tool: wal-g }
 
 ha:

@@ -24,6 +24,7 @@ struct backlog_poll {
     struct engine *engine;
     const char *node;
     bool open;
+    int rest; /* how many more polls it is spared */
 };
 
 struct stated_load *stated_load_of(const struct engine *engine)
@@ -198,6 +199,17 @@ static void take_primary(struct engine *engine, const struct backlog_server *ser
     stated_load_sample(engine);
 }
 
+/* Each poll costs a login. A standby gets fewer while it has room for ten times the WAL rate. */
+static int rest_after(struct arena *arena, struct backlog backlog,
+                      const struct postgres_backlog_reply *reply)
+{
+    backlog.recent_rate *= 10;
+    return reply->server != NULL && !reply->server->primary &&
+                   backlog_danger(arena, &backlog, reply, 0) == NULL
+               ? 3
+               : 0;
+}
+
 static void on_backlog(void *argument, enum status status, const json_t *result,
                        const struct error *)
 {
@@ -211,6 +223,9 @@ static void on_backlog(void *argument, enum status status, const json_t *result,
         return;
     const struct postgres_backlog_reply *reply = REPLY_OF(arena, postgres_backlog, result);
     const struct backlog_server *server = reply->server;
+    /* The table is built at full speed, before any rate is known. */
+    if (engine->phase >= PHASE_BASELINE)
+        poll->rest = rest_after(arena, self->backlog, reply);
     if (server != NULL && server->primary)
         guard_queue(engine, poll->node, server);
     if (!self->measured)
@@ -238,7 +253,11 @@ static void poll_nodes(void *argument)
 
         if (poll->open || (topology->nodes[i].roles & ROLE_DATABASE) == 0)
             continue;
-        *poll = (struct backlog_poll){engine, topology->nodes[i].name, true};
+        /* A standby can become the primary while writes have stopped. */
+        if (poll->rest-- > 0 && !(load_is_running(engine) && load_stalled(engine)))
+            continue;
+        *poll =
+            (struct backlog_poll){.engine = engine, .node = topology->nodes[i].name, .open = true};
         cluster_post(engine->cluster, poll->node, "postgres.backlog", NULL, CALL_MS, on_backlog,
                      poll);
     }
