@@ -4,7 +4,7 @@
 schema: ordeal/lab-1
 name: recommended
 
-# A hung drive is the slowest failure: the probe's 10 s, and then the 28.5 s of a lost node.
+# A hung drive is the slowest failure: the probe's 10 s, and then the 32.5 s of a lost node.
 promise:
   durability: quorum
   failover: 45s
@@ -26,9 +26,10 @@ ha:
     synchronous_mode: quorum
     # A commit is never on the primary alone.
     synchronous_mode_strict: true
-    # The shortest lock that Patroni accepts. The next two must fit: loop_wait + 2 * retry_timeout.
-    ttl: 20
-    loop_wait: 5
+    # A primary that is cut off needs about 15 s to notice that and to demote itself. It must do so
+    # before the watchdog resets it, 5 s before the lock expires. ttl 20 is too short for that.
+    ttl: 25
+    loop_wait: 3
     retry_timeout: 5
     # A primary that reaches all members stays in office while it cannot reach the DCS.
     failsafe_mode: true

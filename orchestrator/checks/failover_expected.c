@@ -55,6 +55,10 @@ static void judge_missing_failover(struct failover *f, const struct injected *fa
     if (!failover_ruled_out(f, fault))
         reasons_add(&f->unproven, "the record is incomplete, and shows no failover after %s",
                     fault->step);
+    else if (fault->reset)
+        reasons_add(&f->unproven,
+                    "the watchdog's reset ended %s, and %s was back before a standby was promoted",
+                    fault->step, fault->node);
     else if (fault->action && !f->history->by_server &&
              f->history->timeline == f->incidents.old_timeline)
         reasons_add(&f->unproven, "no standby was promoted after %s", fault->fault);

@@ -99,9 +99,11 @@ static bool cuts_links(const struct step *step)
 bool outlook_resets(const struct step *step, const struct ha_settings *settings)
 {
     enum fault_failure failure = own_failure(step, step->params);
+    /* A leader without its DCS sends no keepalive, and may need too long to demote itself. */
+    bool loses_dcs = cuts_links(step) && (failure == FAILURE_NODE || failure == FAILURE_DCS_LINK);
 
     return settings->watchdog_ms > 0 &&
-           (failure == FAILURE_HANG || failure == FAILURE_MANAGER ||
+           (loses_dcs || failure == FAILURE_HANG || failure == FAILURE_MANAGER ||
             failure == FAILURE_MANAGER_EXIT) &&
            (step->target.as_of_start || !(target_has_role(&step->target, "standby") ||
                                           target_has_role(&step->target, "sync-standby") ||
