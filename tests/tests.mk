@@ -124,7 +124,7 @@ SCRIPT_PROGRAMS := $(TEST_TOOLS) $(KILL_PROGRAMS) $(BLIND)/ordeald \
 test-programs: $(UNIT_TESTS) $(SCRIPT_PROGRAMS)
 
 # What the tests in SELECTED need; with sanitizers tests/run adds scripts of its own.
-selected-programs: $(PROGRAMS) $(REAPER) $(patsubst %.c,$(BUILD)/%,$(filter %.c,$(SELECTED))) \
+selected-programs: all $(REAPER) $(patsubst %.c,$(BUILD)/%,$(filter %.c,$(SELECTED))) \
 	$(if $(SAN)$(filter %.sh,$(SELECTED)),$(SCRIPT_PROGRAMS))
 
 # ---- suites ----

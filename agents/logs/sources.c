@@ -179,10 +179,13 @@ void log_source_of_manager(const struct session *session, const char *daemon, js
         note_own_unit(arena, found.items[0].pid, source);
     /* A server that fails before its logging collector starts writes to the manager's stderr. */
     const char *collector = arena_printf(arena, "%s/current_logfiles", session->database.data);
-    if (session->patroni_log != NULL)
+    bool has_log = session->patroni_log != NULL;
+    if (has_log)
         add_configured(arena, session->patroni_log, source);
-    else if (running &&
-             (!add_open_logs(arena, found.items[0].pid, source) || access(collector, F_OK) == 0))
+    else
+        has_log = running && add_open_logs(arena, found.items[0].pid, source);
+    if (running && json_object_get(source, "unit") == NULL &&
+        (!has_log || access(collector, F_OK) == 0))
         add_stderr(arena, found.items[0].pid, source);
 }
 

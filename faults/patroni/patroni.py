@@ -389,6 +389,13 @@ def own_keys(patroni: Patroni) -> List[str]:
     return sorted({f"postgresql.{key}" for key in local} | {str(key) for one in sections for key in one or {}})
 
 
+def watchdog_margin(patroni: Patroni) -> int:
+    """With -1, the watchdog gets half of ttl, which leaves room for any advised loop_wait."""
+    section = patroni.config.get("watchdog") or {}
+    is_off = str(section.get("mode")).lower() in ("off", "false", "disable", "disabled")
+    return 0 if is_off else max(int(section.get("safety_margin", 5)), 0)
+
+
 def rewind_logins(patroni: Patroni) -> None:
     """Logs in as Patroni does for a rewind and for streaming. Only Patroni says where the password is sent."""
     section = patroni.config["postgresql"]
@@ -402,7 +409,7 @@ def rewind_logins(patroni: Patroni) -> None:
           "credential": next((key for key in ("password", "sslcert") if login.get(key)), "none"),
           **primary_hba(patroni), "use_pg_rewind": bool(section.get("use_pg_rewind")),
           "missing_copiers": missing_copiers(section), "control": control_words(patroni),
-          "own_keys": own_keys(patroni),
+          "own_keys": own_keys(patroni), "watchdog_margin_s": watchdog_margin(patroni),
           "rebuilds": bool(section.get("remove_data_directory_on_diverged_timelines"))})
 
 

@@ -98,9 +98,15 @@ static int64_t excessive_start_timeout(const struct failover *f, const struct in
     if (incident->fault == NULL || incident->failover || f->max_ns == 0 ||
         seconds < f->max_ns / NS_PER_SECOND)
         return 0;
-    RECORD_EACH (f->record, member, member)
-        if (member->role == MEMBER_DOWN && strcmp(member->node, incident->fault->node) == 0)
+    bool was_primary = false;
+    RECORD_EACH (f->record, member, member) {
+        bool is_target = strcmp(member->node, incident->fault->node) == 0;
+
+        if (member->role == MEMBER_PRIMARY)
+            was_primary = is_target;
+        if (member->role == MEMBER_DOWN && is_target && was_primary)
             return seconds;
+    }
     return 0;
 }
 

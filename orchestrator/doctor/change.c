@@ -16,6 +16,7 @@
 #include "lib/base/text.h"
 #include "lib/data/json.h"
 #include "lib/data/list.h"
+#include "orchestrator/audit/member.h"
 #include "orchestrator/audit/promise.h"
 #include "orchestrator/audit/site.h"
 #include "orchestrator/audit/wal_times.h"
@@ -27,12 +28,16 @@ struct advising {
     struct arena *arena;
     struct facts facts; /* a copy, which gets each change */
     struct topology *topology;
-    struct {
-        size_t count;
-        const struct postgres_preflight_reply **items;
-    } servers; /* before the change */
+    /* Before the change: all members, those that may become the primary, and the primary. */
+    LIST_OF(const struct postgres_preflight_reply *) servers, leaders;
+    const struct postgres_preflight_reply *primary;
     struct ha_changes *changes;
 };
+
+const struct ha_rewind_logins_reply *change_manager_on(const struct facts *facts, size_t node)
+{
+    return REPLY_OF(facts->arena, ha_rewind_logins, facts->nodes[node].facts[FACT_REWIND].json);
+}
 
 /* ---- the copy ---- */
 
@@ -93,42 +98,60 @@ static const char *quorum_of(struct advising *self, size_t count)
     return self->facts.state.sync_set;
 }
 
-/* A fixed list is always strict, so it needs a spare standby. */
+static bool lacks_list(const struct advising *self)
+{
+    EACH (server, self->leaders)
+        if (promise_check_sync_set((*server)->settings.synchronous_standby_names, "quorum", NULL) !=
+            STATUS_OK)
+            return true;
+    return false;
+}
+
+/*
+ * A fixed list is always strict, so it needs a spare standby. A primary's list that leaves members
+ * out, such as those of its own zone, is not replaced.
+ */
 static void advise_quorum(struct advising *self, size_t standbys)
 {
     const char **promise = &self->topology->promise.durability;
     const char *present = self->facts.state.sync_set;
+    bool works = promise_check_sync_set(present, "quorum", NULL) == STATUS_OK;
     struct quorum_set old = {0};
 
-    if (promise_check_sync_set(present, "quorum", NULL) != STATUS_OK) {
-        if (quorum_parse(self->arena, present, &old, NULL) != STATUS_OK ||
-            standbys <= MAX(old.k, 1))
-            return;
+    if (lacks_list(self) && quorum_parse(self->arena, present, &old, NULL) == STATUS_OK &&
+        standbys > MAX(old.k, 1) &&
+        (!works || quorum_size(&old, self->facts.state.primary->application_name) == standbys)) {
         const char *names = quorum_of(self, MAX(old.k, 1));
+
         set(self,
             (struct ha_change){.name = SYNC_NAMES,
                                .value = names,
                                .cost = "Each commit waits until a standby has flushed it, which "
                                        "adds a round trip. Writes stop while too few are left."},
             names);
+        works = true;
     }
-    if (!promise_needs_standby(*promise))
+    if (works && !promise_needs_standby(*promise))
         *promise = "quorum";
 }
 
+/* All members get the primary's value, unless that is too weak itself. */
 static void advise_commit(struct advising *self)
 {
+    const char *promise = self->topology->promise.durability;
+    const char *value = self->primary->settings.synchronous_commit;
     bool weak = false;
 
-    EACH (server, self->servers)
-        weak |= promise_exceeds_commit((*server)->settings.synchronous_commit,
-                                       self->topology->promise.durability);
+    EACH (server, self->leaders)
+        weak |= promise_exceeds_commit((*server)->settings.synchronous_commit, promise);
+    if (promise_exceeds_commit(value, promise))
+        value = "on";
     if (weak)
         set(self,
             (struct ha_change){.name = "synchronous_commit",
-                               .value = "on",
+                               .value = value,
                                .cost = "Each commit waits until its WAL is flushed."},
-            "on");
+            value);
 }
 
 /* ---- PostgreSQL's other settings ---- */
@@ -147,15 +170,14 @@ static bool needs_logical_level(const struct advising *self)
 {
     return self->topology->consumers.slots != NULL &&
            !promises_slots(&self->topology->consumers, "none") &&
-           self->servers.items[0]->version_number < 190000;
+           self->primary->version_number < 190000;
 }
 
 /* Would a former primary be left out, unless it can be rewound? */
 static bool lacks_rewind(const struct advising *self, bool of_manager)
 {
     for (size_t i = 0; i < self->topology->node_count; i++) {
-        const struct ha_rewind_logins_reply *reply =
-            REPLY_OF(self->arena, ha_rewind_logins, self->facts.nodes[i].facts[FACT_REWIND].json);
+        const struct ha_rewind_logins_reply *reply = change_manager_on(&self->facts, i);
 
         if (reply != NULL && !reply->rebuilds && !(of_manager && reply->use_pg_rewind))
             return true;
@@ -178,9 +200,10 @@ static const struct {
     {"full_page_writes", "off", "on", always, "The WAL grows after each checkpoint.", false},
     {"track_activities", "off", "on", always, "Each statement is copied to shared memory.", false},
     {"track_counts", "off", "on", always, "Each backend counts its work.", false},
-    {"wal_log_hints", "off", "on", needs_hints, "The WAL grows, and each member restarts.", true},
+    {"wal_log_hints", "off", "on", needs_hints,
+     "The WAL grows, and writes stop during the restart.", true},
     {"wal_level", "replica", "logical", needs_logical_level,
-     "The WAL grows, and each member restarts.", true},
+     "The WAL grows, and writes stop during the restart.", true},
     {"sync_replication_slots", "off", "on", promises_native_slots,
      "Each standby keeps another connection to the primary.", false},
     {"hot_standby_feedback", "off", "on", promises_native_slots,
@@ -218,7 +241,7 @@ static double least_room(const struct advising *self)
 /* What the slots hold now, and half of the room that is left, in whole segments. */
 static void advise_slot_limit(struct advising *self)
 {
-    double held = 0, segment = (double) self->servers.items[0]->wal_segment_bytes;
+    double held = 0, segment = (double) self->primary->wal_segment_bytes;
 
     if (!any_has(self, "max_slot_wal_keep_size", "-1") ||
         any_has(self, "max_replication_slots", "0"))
@@ -244,12 +267,14 @@ static void advise_archive_timeout(struct advising *self)
     enum { USUAL_S = 60 };
     const struct opt_int queue = wal_queue_max(&self->facts);
     double room = fmin(least_room(self), queue.known ? (double) queue.value : (double) INFINITY);
-    double segments = fmax(floor(room / (double) self->servers.items[0]->wal_segment_bytes), 1);
+    double segments = fmax(floor(room / (double) self->primary->wal_segment_bytes), 1);
     int64_t seconds = (int64_t) fmax(
         USUAL_S, ceil((double) self->topology->service.archive_outage_ms / 1000 / segments));
-    const char *stored = arena_printf(self->arena, "%" PRId64, seconds);
     bool off = false;
 
+    if (self->primary->archiver != NULL && self->primary->archiver->timeout_s > 0)
+        seconds = self->primary->archiver->timeout_s;
+    const char *stored = arena_printf(self->arena, "%" PRId64, seconds);
     EACH (server, self->servers)
         off |= (*server)->archiver != NULL && (*server)->archiver->timeout_s == 0;
     if (!off || self->topology->archive.tool == NULL)
@@ -284,13 +309,18 @@ static void advise_promise(struct advising *self, const struct topology *old)
 static void advise_manager(struct advising *self, size_t standbys)
 {
     struct ha *ha = self->facts.ha;
+    struct ha_bounds bounds = {.standbys = standbys};
 
-    ha->driver->advise(ha, self->arena, self->topology, standbys, self->changes);
-    if (standbys > 0 && self->facts.state.sync_set[0] == '\0') /* the manager then writes it */
+    for (size_t i = 0; i < self->topology->node_count; i++)
+        if (change_manager_on(&self->facts, i) != NULL)
+            bounds.watchdog_margin_s =
+                MAX(bounds.watchdog_margin_s,
+                    change_manager_on(&self->facts, i)->watchdog_margin_s.value);
+    if (ha->driver->advise(ha, self->arena, self->topology, bounds, self->changes))
         patch(self, FACT_SERVER, "settings", SYNC_NAMES, json_string(quorum_of(self, 1)));
 }
 
-/* False if a value could be wrong for a member whose settings are unknown. */
+/* False if a member's settings are unknown, or if commits could wait for one that is unhealthy. */
 static bool copy_facts(struct advising *self, const struct facts *facts)
 {
     const struct ha_state *state = &facts->state;
@@ -298,11 +328,17 @@ static bool copy_facts(struct advising *self, const struct facts *facts)
     if (facts->topology->url != NULL || state->primary == NULL ||
         (facts->ha->driver->advise != NULL && facts->ha->settings.values == NULL))
         return false;
-    for (size_t i = 0; i < state->count; i++) {
-        LIST_ADD(self->arena, self->servers, facts_preflight(facts, state->members[i].node));
-        if (self->servers.items[i] == NULL)
+    for (const struct ha_member *member = state->members; member < state->members + state->count;
+         member++) {
+        const struct postgres_preflight_reply *server = facts_preflight(facts, member->node);
+
+        if (server == NULL || ha_member_problem(self->arena, member, ha_primary(state)) != NULL)
             return false;
+        LIST_ADD(self->arena, self->servers, server);
+        if (member_may_lead(member))
+            LIST_ADD(self->arena, self->leaders, server);
     }
+    self->primary = facts_preflight(facts, state->primary);
     self->facts.topology = self->topology =
         copy_of(self->arena, facts->topology, 1, sizeof *facts->topology);
     self->facts.ha = copy_of(self->arena, facts->ha, 1, sizeof *facts->ha);

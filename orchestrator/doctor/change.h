@@ -11,10 +11,12 @@ struct change {
     struct audit_findings left; /* the errors and warnings that the cluster will still have */
 };
 
-/* NULL if there is nothing to change, or the members' settings are not all known. */
+/* NULL if there is nothing to change, or a member is unhealthy or its settings are unknown. */
 const struct change *change_advise(const struct facts *facts);
 /* Will the cluster still have a finding of that rule for that node? */
 bool change_leaves(const struct change *change, const struct audit_finding *finding);
+/* What the HA manager on that node says about its own configuration, or NULL. */
+const struct ha_rewind_logins_reply *change_manager_on(const struct facts *facts, size_t node);
 
 /* ---- change_text.c ---- */
 

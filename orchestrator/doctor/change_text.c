@@ -36,11 +36,6 @@ static void put_comment(struct arena *arena, struct buffer *out, const char *mar
         buffer_printf(out, "%s %s%s\n", mark, line == lines.items ? "" : "  ", *line);
 }
 
-static const struct ha_rewind_logins_reply *manager_on(const struct facts *facts, size_t node)
-{
-    return REPLY_OF(facts->arena, ha_rewind_logins, facts->nodes[node].facts[FACT_REWIND].json);
-}
-
 /* The manager's cluster-wide value has no effect on a member that has its own. */
 static void put_overrides(const struct facts *facts, const struct ha_change *setting,
                           struct buffer *out)
@@ -52,8 +47,8 @@ static void put_overrides(const struct facts *facts, const struct ha_change *set
         const struct topology_node *node = facts->nodes[i].node;
         const struct postgres_preflight_reply *server = facts_preflight(facts, node);
 
-        if (manager_on(facts, i) != NULL &&
-            texts_has(manager_on(facts, i)->own_keys, setting->name))
+        if (change_manager_on(facts, i) != NULL &&
+            texts_has(change_manager_on(facts, i)->own_keys, setting->name))
             LIST_ADD(arena, in_file, node->name);
         if (server != NULL &&
             text_equals(values_text(server->setting_sources, setting->name), "ALTER SYSTEM"))
@@ -76,7 +71,7 @@ static const char *manager_commands(const struct change *change)
     const struct facts *facts = change->facts;
     struct arena *arena = facts->arena;
     const struct ha_rewind_logins_reply *manager =
-        manager_on(facts, (size_t) (facts->state.primary - facts->topology->nodes));
+        change_manager_on(facts, (size_t) (facts->state.primary - facts->topology->nodes));
     const char *cluster = values_text(ha_primary(&facts->state)->server.settings, "cluster_name");
     struct texts words = {0};
 

@@ -435,10 +435,8 @@ static bool is_reported(const struct page *page, const struct audit_finding *lef
 /* A finding that only the change brings about has not been shown yet. */
 static void put_left(const struct page *page, const struct change *change)
 {
-    const struct texts limits = change_limits(change->facts);
     struct texts reported = {0};
 
-    buffer_puts(page->out, "\nNo such setting cures the following:\n");
     EACH (left, change->left) {
         const char *text = audit_joint_text(page->arena, &change->left, left);
 
@@ -453,6 +451,15 @@ static void put_left(const struct page *page, const struct change *change)
         put(page, "- ", 2,
             arena_printf(page->arena, "These findings above: %s.",
                          texts_join(page->arena, reported, ", ")));
+}
+
+static void put_limits(const struct page *page)
+{
+    const struct texts limits = change_limits(page->diagnosis->facts);
+
+    buffer_puts(page->out, "\nNo setting of PostgreSQL or its HA manager cures the following:\n");
+    if (page->diagnosis->change != NULL)
+        put_left(page, page->diagnosis->change);
     EACH (limit, limits)
         put(page, "- ", 2, *limit);
 }
@@ -467,7 +474,6 @@ static void put_change(const struct page *page, const struct change *change)
     if (topology[0] != '\0')
         put_verbatim(page, arena_printf(page->arena, "\n# Set this in %s:\n%s",
                                         page->topology->file, topology));
-    put_left(page, change);
 }
 
 void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buffer *text)
@@ -490,6 +496,8 @@ void diagnosis_text(const struct diagnosis *diagnosis, bool verbose, struct buff
     }
     if (diagnosis->change != NULL)
         put_change(&page, diagnosis->change);
+    if (diagnosis->change != NULL || (verbose && page.topology->url == NULL))
+        put_limits(&page);
     buffer_printf(text, "\n%s, %s, %zu not checked\n",
                   count_text(page.arena, counts.errors, "error"),
                   count_text(page.arena, counts.warnings, "warning"), counts.not_checked);

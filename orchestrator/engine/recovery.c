@@ -32,6 +32,7 @@ struct recovery_run {
     int64_t late_ns;      /* how long late answers have held it up */
     bool *powered_on;     /* for each node */
     bool booted;          /* it had to wait for a boot */
+    bool restarted;       /* a stuck standby; the journal keeps the timeout from before that */
     bool again;           /* after a further outage, which does not count as recovery time */
 };
 
@@ -273,7 +274,8 @@ static enum status confirm(struct engine *engine, int64_t began_ns, const struct
             overdue = NULL;
         if (refused || lost_schema(&state, &why) ||
             ha_wait_over(&engine->ha, engine->recovery->deadline_ns) || engine_hurried(engine)) {
-            journal_timeout(engine, &state, began_ns, &why);
+            if (!engine->recovery->restarted)
+                journal_timeout(engine, &state, began_ns, &why);
             return error_set(err, STATUS_TIMEOUT, "%s", why.message);
         }
         TRY(cluster_pause(engine->cluster, POLL_MS, err));
@@ -500,6 +502,7 @@ enum status recovery_run(struct engine *engine, struct error *err)
     run_part_end(engine, &part_alerts);
     if (status == STATUS_TIMEOUT && engine->options->certifying && !engine_aborted(engine) &&
         stuck_standbys_restart(engine)) {
+        engine->recovery->restarted = true;
         status = recover_again(engine, err);
         engine->recovered = status == STATUS_OK;
     }

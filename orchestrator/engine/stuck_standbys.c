@@ -7,7 +7,8 @@
 /* A restart would resume a replay that a user has paused. */
 static bool is_stuck(const struct ha_member *member)
 {
-    return member->running && !member->server.replay_paused;
+    return member->running && !member->server.replay_paused &&
+           (member->server.receiver_wait != NULL || !member_is_catching_up(member));
 }
 
 /* None if any member has another problem, since the certification then has to stop anyway. */

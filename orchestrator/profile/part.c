@@ -47,8 +47,7 @@ const char *part_damage(struct arena *arena, const struct part *parts, size_t co
 {
     for (const struct part *part = parts; part < parts + count; part++) {
         if (part->restarted != NULL)
-            return arena_printf(arena, "%s recovered from %s only by a restart", part->restarted,
-                                part->name);
+            return arena_printf(arena, "%s was stuck after %s", part->restarted, part->name);
         EACH (found, part->checks)
             if (found->verdict == VERDICT_FAIL && check_find(found->name)->finds_damage)
                 return arena_printf(arena, "the check %s failed in %s: %s", found->name, part->name,
@@ -184,8 +183,7 @@ static void take_context(struct arena *arena, struct part *part, const struct re
     if (result->verdict == RUN_REFUSED)
         return;
     RECORD_EACH (result->analysis->record, member_restarted, restart)
-        if (restart->failure == NULL)
-            part->restarted = arena_strdup(arena, restart->node);
+        part->restarted = arena_strdup(arena, restart->node);
     part->timeline = small_timeline_of(arena, result);
     part->limit = limit_of(arena, result->analysis, &result->figures.availability);
     part->conditions.json = json_own(arena, conditions_json(&result->conditions));

@@ -43,7 +43,7 @@ struct part_check {
 struct part {
     const char *name, *folder, *verdict;
     const char *recorded_verdict; /* as in struct result */
-    const char *restarted;        /* a standby that had not recovered by itself, or NULL */
+    const char *restarted;        /* a standby that was stuck, or NULL */
     const char *skipped;          /* why a scenario was not done, or NULL */
     int exit_code;
     bool interrupted; /* no further part is begun */

@@ -104,10 +104,10 @@ struct ha_driver {
     /*
      * Optional, after inspect. Adds the manager's settings that keep the promise. It adapts a
      * promise that is too weak or cannot be kept, and leaves in ha->settings what then applies.
-     * `topology` is that of `ha`. Any primary has `standbys` that can confirm its commits.
+     * `topology` is that of `ha`. Returns whether that turns synchronous replication on.
      */
-    void (*advise)(struct ha *ha, struct arena *arena, struct topology *topology, size_t standbys,
-                   struct ha_changes *changes);
+    bool (*advise)(struct ha *ha, struct arena *arena, struct topology *topology,
+                   struct ha_bounds bounds, struct ha_changes *changes);
     /* With advise(): lines for sh. `control` is the manager's tool, or NULL; both are quoted. */
     const char *(*change_commands)(const struct ha *ha, struct arena *arena, const char *control,
                                    const char *cluster, struct ha_changes changes);

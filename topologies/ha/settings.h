@@ -33,6 +33,12 @@ struct ha_settings {
     json_t *others;
 };
 
+/* What limits the advice for a manager's settings. */
+struct ha_bounds {
+    size_t standbys;           /* that can confirm the commits of any primary */
+    int64_t watchdog_margin_s; /* by which a watchdog must expire before the leader lock */
+};
+
 enum change_place { CHANGE_MANAGER, CHANGE_POSTGRES, CHANGE_PROMISE };
 
 /* What `ordeal doctor` advises. Ordeal never applies it. */

@@ -81,7 +81,7 @@ static const char *repair_by_state(const struct ha_state *state, const struct ha
 }
 
 /* A standby starts its WAL receiver only when it has replayed pg_wal and the archive. */
-static bool is_catching_up(const struct ha_member *member)
+bool member_is_catching_up(const struct ha_member *member)
 {
     return member->running && !member->primary && member->server.receiver == NULL &&
            !member->answer.awaits_wal;
@@ -104,7 +104,8 @@ void member_errors_note(struct engine *engine, const struct ha_state *state,
                      .repair = repair_by_state(state, member),
                      .rebuild = rebuild_text(engine, state, node), .erased = member->erased,
                      .primary = state->primary != NULL ? state->primary->name : NULL,
-                     .catching_up = is_catching_up(member), .replaced = is_replaced(state, member));
+                     .catching_up = member_is_catching_up(member),
+                     .replaced = is_replaced(state, member));
     }
 }
 

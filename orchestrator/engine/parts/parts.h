@@ -109,6 +109,7 @@ void stated_load_method_ended(struct engine *engine);
 extern const struct run_part part_member_errors;
 void member_errors_note(struct engine *engine, const struct ha_state *state,
                         const struct event_recovery_timeout *timeout);
+bool member_is_catching_up(const struct ha_member *member);
 void member_errors_note_rejoin(struct engine *engine, const char *node, const char *how);
 
 extern const struct run_part part_url;

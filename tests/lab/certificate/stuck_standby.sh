@@ -17,7 +17,7 @@ case_restarted() {
     certify 1 --profile "$work/profile.yaml"
     said 'FAIL lost-connection-attempt: recovery: .*n3 \(not streaming, since its WAL receiver waits in Lib[pP]'
     states 's["baseline"]["verdict"] == "pass"'
-    states '"n3 recovered from lost-connection-attempt only by a restart" in s["volume-erased"]["reason"]'
+    states '"n3 was stuck after lost-connection-attempt" in s["volume-erased"]["reason"]'
     grep -q 'known defect wal-receiver-waits-for-keepalive' "$certificate"/runs/01-*/result.json || fail "no defect is named"
 }
 

@@ -20,6 +20,7 @@ struct advising {
     struct arena *arena;
     struct topology *topology;
     struct patroni_config config; /* with the changes so far */
+    struct ha_bounds bounds;
     struct ha_changes *changes;
 };
 
@@ -72,16 +73,20 @@ static bool is_fast_enough(const struct advising *self, const struct patroni_con
     return patroni_lost_node_ms(config, self->topology) <= self->topology->promise.failover_ms;
 }
 
-/* ttl goes down first, with the two others at most a quarter of it; then loop_wait. */
+/*
+ * ttl goes down first, with the two others at most a quarter of it; then loop_wait. A member cannot
+ * lead if its watchdog would expire within one cycle.
+ */
 static bool hasten(const struct advising *self, struct patroni_config *config)
 {
+    int64_t margin = self->bounds.watchdog_margin_s, least = MAX(PATRONI_TTL_MIN, margin + 1);
     /* No longer ttl can keep the promise, and the cluster's own may be of any size. */
-    int64_t too_long = MAX(self->topology->promise.failover_ms / SECOND_MS, PATRONI_TTL_MIN) + 1;
+    int64_t too_long = MAX(self->topology->promise.failover_ms / SECOND_MS, least) + 1;
 
     while (!is_fast_enough(self, config)) {
-        if (config->ttl > PATRONI_TTL_MIN) {
+        if (config->ttl > least) {
             config->ttl = MIN(config->ttl, too_long) - 1;
-            config->loop_wait = MIN(config->loop_wait, config->ttl / 4);
+            config->loop_wait = MIN(config->loop_wait, MIN(config->ttl / 4, config->ttl - margin));
             config->retry_timeout = MIN(config->retry_timeout, config->ttl / 4);
         } else if (--config->loop_wait < 1) {
             return false;
@@ -109,7 +114,8 @@ static void advise_timeouts(struct advising *self, bool overridden)
                       "Standbys no longer wait for a primary that still sends them WAL.");
     if (overridden || self->config.ttl != old.ttl)
         change_number(self, "ttl", self->config.ttl,
-                      "A Patroni that stalls for so many seconds loses the leader lock.");
+                      "A Patroni that stalls for so many seconds loses the leader lock. A watchdog "
+                      "must accept a shorter timeout than that.");
     if (overridden || self->config.loop_wait != old.loop_wait)
         change_number(self, "loop_wait", self->config.loop_wait,
                       "Each member asks the DCS and PostgreSQL once in so many seconds.");
@@ -133,15 +139,16 @@ static void advise_start_timeout(struct advising *self)
                                : "Every crash of the primary's server ends in a failover.");
 }
 
-void patroni_advise(struct ha *ha, struct arena *arena, struct topology *topology, size_t standbys,
-                    struct ha_changes *changes)
+bool patroni_advise(struct ha *ha, struct arena *arena, struct topology *topology,
+                    struct ha_bounds bounds, struct ha_changes *changes)
 {
     struct ha_settings *settings = &ha->settings;
     const char *version = json_text(settings->values, "version", "");
-    struct advising self = {arena, topology, patroni_config_read(settings->values, version),
+    struct advising self = {arena, topology, patroni_config_read(settings->values, version), bounds,
                             changes};
+    const enum patroni_sync mode = self.config.synchronous_mode;
 
-    advise_durability(&self, version, standbys);
+    advise_durability(&self, version, bounds.standbys);
     advise_timeouts(&self, settings->overridden != NULL);
     advise_start_timeout(&self);
     const struct ha_settings derived = patroni_settings(arena, &self.config, topology);
@@ -152,6 +159,7 @@ void patroni_advise(struct ha *ha, struct arena *arena, struct topology *topolog
     settings->failover_advice = derived.failover_advice;
     settings->restart_advice = derived.restart_advice;
     settings->overridden = NULL;
+    return self.config.synchronous_mode != mode;
 }
 
 /* A member learns of a change in its next cycle, and only then knows that it needs a restart. */
@@ -161,7 +169,7 @@ const char *patroni_change_commands(const struct ha *ha, struct arena *arena, co
     const char *tool = control != NULL ? control : "patronictl";
     const char *text = arena_printf(arena,
                                     "# Run this on a member, as Patroni's user:\n"
-                                    "%s edit-config %s --force",
+                                    "%s edit-config %s --force --quiet",
                                     tool, cluster);
     bool restarts = false;
 
@@ -174,6 +182,6 @@ const char *patroni_change_commands(const struct ha *ha, struct arena *arena, co
     }
     if (!restarts)
         return arena_printf(arena, "%s\n", text);
-    return arena_printf(arena, "%s\nsleep %" PRId64 "\n%s restart %s --pending --force\n", text,
-                        2 * ha->settings.cycle_ms / SECOND_MS, tool, cluster);
+    return arena_printf(arena, "%s &&\nsleep %" PRId64 " && %s restart %s --pending --force\n",
+                        text, 2 * ha->settings.cycle_ms / SECOND_MS, tool, cluster);
 }

@@ -5,8 +5,8 @@
 
 #include "topologies/ha/ha.h"
 
-void patroni_advise(struct ha *ha, struct arena *arena, struct topology *topology, size_t standbys,
-                    struct ha_changes *changes);
+bool patroni_advise(struct ha *ha, struct arena *arena, struct topology *topology,
+                    struct ha_bounds bounds, struct ha_changes *changes);
 const char *patroni_change_commands(const struct ha *ha, struct arena *arena, const char *control,
                                     const char *cluster, struct ha_changes changes);
 

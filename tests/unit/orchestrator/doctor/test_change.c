@@ -69,6 +69,13 @@ static void have_wal(int64_t free_mib, int64_t held_mib)
                             held_mib << 20, held_mib << 20, free_mib << 20, free_mib << 21));
 }
 
+static void have_archive(void)
+{
+    topology.archive.tool = topology.archive.program = topology.archive.stanza = "wal-g";
+    topology.database.data = "/data";
+    facts->facts[FACT_BACKUPS] = facts->facts[FACT_SCRATCH] = fact_not_asked("no archiver");
+}
+
 /* The defaults of Patroni and PostgreSQL, with the promise that `ordeal init` writes for them. */
 static void make_stock(void)
 {
@@ -150,7 +157,7 @@ static void shows(const char *words)
 START_TEST(a_stock_cluster_gets_one_command)
 {
     shows("# synchronous_mode: Each commit waits");
-    shows("patronictl -c '/a b.yml' edit-config CLUSTER --force \\\n"
+    shows("patronictl -c '/a b.yml' edit-config CLUSTER --force --quiet \\\n"
           "    --set synchronous_mode=quorum \\\n"
           "    --set synchronous_mode_strict=true \\\n"
           "    --set primary_start_timeout=27 \\\n"
@@ -168,7 +175,7 @@ START_TEST(a_restart_follows_the_change)
 {
     set_all("data_checksums", "off");
     set_all("wal_log_hints", "off");
-    shows("\nsleep 20\npatronictl -c '/a b.yml' restart CLUSTER --pending --force\n");
+    shows(" &&\nsleep 20 && patronictl -c '/a b.yml' restart CLUSTER --pending --force\n");
 }
 END_TEST
 
@@ -210,8 +217,40 @@ START_TEST(one_cause_gives_one_error)
 }
 END_TEST
 
-START_TEST(nothing_is_advised_while_a_member_is_unknown)
+START_TEST(the_primarys_own_values_stay)
 {
+    use_driver("manual");
+    have_archive();
+    set(PRIMARY, "synchronous_standby_names", facts->state.sync_set = "FIRST 1 (n2, n3)");
+    set(PRIMARY, "synchronous_commit", "remote_apply");
+    set(STANDBY, "synchronous_commit", "off");
+    answer(PRIMARY, FACT_SERVER, "{'archiver': {'timeout_s': 10}}");
+    answer(STANDBY, FACT_SERVER, "{'archiver': {'timeout_s': 0}}");
+    const struct change *change = change_advise(facts);
+    ck_assert_pstr_eq(value_of(change, "synchronous_commit"), "remote_apply");
+    ck_assert_pstr_eq(value_of(change, "archive_timeout"), "10s");
+    ck_assert_ptr_nonnull(value_of(change, "synchronous_standby_names")); /* for the standbys */
+    set(PRIMARY, "synchronous_standby_names", facts->state.sync_set = "ANY 1 (n3)");
+    ck_assert_ptr_null(value_of(change_advise(facts), "synchronous_standby_names"));
+}
+END_TEST
+
+START_TEST(the_watchdog_keeps_its_margin)
+{
+    dynamic = parse("{'version': '5.0.0', 'ttl': 60}");
+    topology.promise.failover_ms = 30000;
+    reload_patroni();
+    answer(STANDBY, FACT_REWIND, "{'watchdog_margin_s': 20}");
+    ck_assert_pstr_eq(value_of(change_advise(facts), "ttl"), "22");
+    ck_assert_pstr_eq(value_of(change_advise(facts), "loop_wait"), "2");
+}
+END_TEST
+
+START_TEST(nothing_is_advised_while_a_member_is_unknown_or_unhealthy)
+{
+    facts->state.members[STANDBY].streaming = false;
+    ck_assert_ptr_null(change_advise(facts));
+    facts->state.members[STANDBY].streaming = true;
     facts->nodes[STANDBY].facts[FACT_SERVER] = fact_not_asked("it is down");
     ck_assert_ptr_null(change_advise(facts));
 }
@@ -243,11 +282,8 @@ static int64_t draw_cluster(void)
     topology.endpoint.check_interval_ms = 1000 * draw(6);
     topology.endpoint.fast_interval_ms = topology.endpoint.check_interval_ms;
     topology.endpoint.rise = 1 + draw(3);
-    topology.archive.tool = PICK(NULL, "wal-g");
-    topology.archive.program = "wal-g";
-    topology.archive.stanza = "main";
-    topology.database.data = "/data";
-    facts->facts[FACT_BACKUPS] = facts->facts[FACT_SCRATCH] = fact_not_asked("no archiver");
+    if (draw(2) == 0)
+        have_archive();
     facts->state.members[OTHER_STANDBY].delayed = draw(4) == 0;
     have_wal(16 + draw(20000), held_mib);
     set_all("max_slot_wal_keep_size", PICK("-1", "30000"));
@@ -263,6 +299,8 @@ static int64_t draw_cluster(void)
     }
     use_driver("manual");
     set_all("synchronous_standby_names", PICK("", "*", "ANY 1 (n1, n2, n3)"));
+    if (draw(2) == 0)
+        set(STANDBY, "synchronous_standby_names", "");
     return held_mib;
 }
 
@@ -300,7 +338,9 @@ static void expect_settled(const struct change *change, bool synchronous)
     EACH (finding, findings) {
         if (!finding->checked || finding->rule->severity == AUDIT_NOTE)
             continue;
-        ck_assert_msg(!text_is_one_of(finding->rule->id, curable), "%s", finding->text);
+        ck_assert_msg(!text_is_one_of(finding->rule->id, curable) &&
+                          !(synchronous && strstr(finding->rule->id, "sync-set") != NULL),
+                      "%s", finding->text);
         ck_assert_msg(change == NULL || change_leaves(change, finding), "unforeseen: %s",
                       finding->text);
     }
@@ -330,4 +370,5 @@ END_TEST
 TEST_MAIN("change", 120, setup, teardown, a_stock_cluster_gets_one_command,
           a_restart_follows_the_change, a_members_own_value_is_named, without_a_manager_it_is_sql,
           what_the_stronger_promise_brings_is_said_now, one_cause_gives_one_error,
-          nothing_is_advised_while_a_member_is_unknown, one_round_settles_any_cluster)
+          the_primarys_own_values_stay, the_watchdog_keeps_its_margin,
+          nothing_is_advised_while_a_member_is_unknown_or_unhealthy, one_round_settles_any_cluster)
