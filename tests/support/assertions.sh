@@ -27,6 +27,8 @@ says() { # PATTERN: in what the last command of expect printed
     fail "not said: $1"
 }
 
+said() { tr -s ' \n' ' ' <"$work/out" | grep -qE "$1" || says "$1"; } # wherever it is wrapped
+
 # until SECONDS COMMAND...: wait until it succeeds
 until_ok() {
     local limit=$1 end=$((SECONDS + $1))

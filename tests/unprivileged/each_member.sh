@@ -11,7 +11,6 @@ topology=$(scripts/loopback up "$1")
 cluster=${topology%/*}
 
 sql() { PGPASSWORD=$(<"$cluster/password") psql -XAtq -v ON_ERROR_STOP=1 -h "$cluster/$1" -p 25432 -U admin postgres "${@:2}"; }
-said() { tr -s ' \n' ' ' <"$work/out" | grep -qE "$1" || says "$1"; } # wherever it is wrapped
 position() { echo $((16#${1:8:8} * 256 + 16#${1:16:8})); }
 
 each_member() { # RUN COMMAND: of n3

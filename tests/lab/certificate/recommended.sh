@@ -10,7 +10,6 @@
 . tests/support/lab.sh "$1" "t-recommended-$$"
 . tests/support/certificate.sh
 command -v wal-g >/dev/null || skip "WAL-G is not installed: docs/wal-g.md"
-said() { tr -s ' \n' ' ' <"$work/out" | grep -qE "$1" || says "$1"; } # wherever it is wrapped
 
 fails_with() { # SED_SCRIPT SCENARIO
     sed "$1" topologies/lab-recommended.yaml >"$work/lab.yaml"

@@ -8,7 +8,6 @@
 # usage: tests/lab/certificate/stuck_standby.sh BUILD [CASE...]
 . tests/support/lab.sh "$1" "t-stuck-$$"
 . tests/support/certificate.sh
-said() { tr -s ' \n' ' ' <"$work/out" | grep -qE "$1" || says "$1"; } # wherever it is wrapped
 
 case_restarted() {
     lab_up -t topologies/lab-patroni.yaml
