@@ -16,7 +16,6 @@ scenario 'pause: 10s'
 sed -i 's/^checks:.*/checks: { durability: {} }/; s/settle: 8s/settle: 0s/' "$work/scenario.yaml"
 printf 'schema: ordeal/profile-1\ntitle: Gap\nscenarios: [scenario, scenario]\n' >"$work/profile.yaml"
 
-said() { tr -s ' \n' ' ' <"$work/out" | grep -qE "$1" || says "$1"; } # wherever it is wrapped
 archived() { find "$labs/$lab/archive" -type f -name "$1[-.]*" ! -name '*.tmp*' ! -name '*.backup*' | grep .; }
 complete_segment() {
     sql n1 "SELECT pg_logical_emit_message(true, '', '')" >/dev/null

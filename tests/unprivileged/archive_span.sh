@@ -17,7 +17,6 @@ scenario() { # NAME STEP [CHECKS]
 profile() { printf 'schema: ordeal/profile-1\ntitle: Test\nscenarios: [%s]\n' "$1" >"$work/profile.yaml"; }
 sql() { PGPASSWORD=$(<"$cluster/password") psql -XAtq -v ON_ERROR_STOP=1 -d "$primary" "$@"; }
 primary="host=$cluster/n1,$cluster/n2,$cluster/n3 port=25432 user=admin dbname=postgres target_session_attrs=read-write"
-said() { tr -s ' \n' ' ' <"$work/out" | grep -qE "$1" || says "$1"; } # wherever it is wrapped
 archived() { find "$cluster/archive" -type f -name "$1[-.]*" ! -name '*.tmp*' ! -name '*.backup*' | grep .; }
 backups() { find "$cluster/archive" -name backup.manifest -o -name '*_backup_stop_sentinel.json' | wc -l; }
 complete_segment() { sql -c "SELECT pg_logical_emit_message(true, '', '')" -c 'SELECT pg_walfile_name(pg_switch_wal() - 1)' | tail -n 1; }
