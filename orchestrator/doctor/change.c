@@ -12,6 +12,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "lib/base/owned.h"
 #include "lib/base/quote.h"
 #include "lib/base/text.h"
 #include "lib/data/json.h"
@@ -50,14 +51,16 @@ static void *copy_of(struct arena *arena, const void *items, size_t count, size_
 static void patch(struct advising *self, enum fact_source source, const char *object,
                   const char *key, json_t *value)
 {
+    OWNED_JSON json_t *update = object != NULL ? json_pack("{s:{s:o}}", object, key, value)
+                                               : json_pack("{s:o}", key, value);
+
     for (size_t i = 0; i < self->topology->node_count; i++) {
         struct fact *fact = &self->facts.nodes[i].facts[source];
         json_t *copy = json_own(self->arena, json_deep_copy(fact->json));
 
-        json_object_set(object != NULL ? json_object_get(copy, object) : copy, key, value);
+        json_object_update_recursive(copy, json_own(self->arena, json_deep_copy(update)));
         fact->json = copy;
     }
-    json_decref(value);
 }
 
 /* `stored` is the value in the unit of pg_settings. */

@@ -88,7 +88,8 @@ static void consume(struct run_builder *run, struct stream stream)
         run_consumer_put(file, (struct ledger_record){.kind = LEDGER_SESSION_END,
                                                       .node = 1,
                                                       .timeline = stream.lost_on,
-                                                      .sqlstate = "42704"});
+                                                      .sqlstate = "42704",
+                                                      .done_ns = end_ns});
     if (!stream.cut)
         run_consumer_put(file, (struct ledger_record){
                                    .kind = LEDGER_END,

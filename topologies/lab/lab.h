@@ -4,8 +4,7 @@
  *
  * A lab file (schema ordeal/lab-1) says which nodes there are. lab_up() builds them from
  * namespaces, loop devices and a switch in a network namespace of its own, and writes an ordinary
- * topology file; from then on everything is as on any other cluster. See README.md beside this
- * file for the picture.
+ * topology file; from then on everything is as on any other cluster. README.md has the picture.
  */
 #ifndef ORDEAL_TOPOLOGIES_LAB_LAB_H
 #define ORDEAL_TOPOLOGIES_LAB_LAB_H
@@ -124,8 +123,7 @@ struct lab_spec {
         const char *program;             /* on the host; NULL until lab_up(): looked for on PATH */
         bool s3;                         /* in a bucket on the archive node, not in a folder */
         const char *store;               /* program that serves it, as `program`; NULL: none */
-        int64_t backup_every_ms,
-            backup_keep; /* base backups on a schedule; 0: the first one only */
+        int64_t backup_every_ms, backup_keep; /* of base backups; 0: the first one only */
     } archive;
     size_t node_count;
     struct lab_node *nodes;

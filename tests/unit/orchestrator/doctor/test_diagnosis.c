@@ -28,6 +28,7 @@ static struct audit_finding findings[8];
 static void setup(void)
 {
     arena = arena_new();
+    ha.driver = ha_find("patroni");
     diagnosis = diagnosis_new(facts_new(arena, &ha));
     diagnosis->findings.items = findings;
     for (size_t i = 0; i < topology.node_count * diagnosis->fault_count; i++)

@@ -70,6 +70,8 @@ static const struct lab_spec *load(const char *path, const char *manager)
     ck_assert_msg(lab_spec_load(arena, path, (struct lab_choice){.manager = manager}, &spec,
                                 &errors, &err) == STATUS_OK,
                   "%s: %s", path, errors.count > 0 ? errors.texts[0] : err.message);
+    if (spec->archive.archiver != NULL && spec->archive.program == NULL)
+        spec->archive.program = "/usr/bin/archiver"; /* lab_up() would find it */
     return spec;
 }
 
