@@ -434,9 +434,9 @@ void text_figures(const struct text *text)
         text_entry(text, "watched", "%.1f s after the last action", (double) watched->ms / 1000);
     const struct text longer = text_for_cause(text);
     put_time_spent(&longer, &figures->availability);
-    const struct check_result *reads = &result_check(result, "reads")->result;
-    if (reads->always_counts) /* there is a read endpoint */
-        text_entry(&longer, "read service", "%s", reads->text);
+    const struct result_check *reads = result_check(result, "reads"); /* NULL on the live page */
+    if (reads != NULL && reads->result.always_counts)                 /* there is a read endpoint */
+        text_entry(&longer, "read service", "%s", reads->result.text);
     put_service(text, &figures->availability);
     if (figures->redundancy != NULL)
         text_entry(&longer, "redundancy", "%s was back after %.1f s \u00b1 %.1f s; %s",

@@ -89,7 +89,7 @@ static void consume(struct run_builder *run, struct stream stream)
                                                       .node = 1,
                                                       .timeline = stream.lost_on,
                                                       .sqlstate = "42704",
-                                                      .done_ns = end_ns});
+                                                      .done_ns = run_client_ns(stream.until_ms)});
     if (!stream.cut)
         run_consumer_put(file, (struct ledger_record){
                                    .kind = LEDGER_END,

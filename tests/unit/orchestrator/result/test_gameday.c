@@ -5,6 +5,7 @@
 
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "orchestrator/reports/report.h"
 #include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
@@ -217,6 +218,9 @@ START_TEST(the_result_so_far_comes_from_the_journal)
     ck_assert_int_eq(outages[0].end_ns, run_client_ns(6800));
     ck_assert(!outages[0].open && outages[1].open);
     expect_words(result->reason, "Writes are unavailable");
+    OWNED_BUFFER struct buffer page = BUFFER(REPORT_BYTES);
+    report_html.render(result, false, &page);
+    expect_words(buffer_text(&page), "RUNNING");
 }
 END_TEST
 
