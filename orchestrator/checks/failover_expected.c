@@ -98,11 +98,21 @@ static void judge_restart(struct failover *f, const struct injected *fault)
         check_warning(f->result, "step %s may only have restarted the server", fault->step);
 }
 
+/* A fault that is held until the failover, beside others, is there to force one. */
+static bool needs_failover(const struct failover *f, const struct injected *fault)
+{
+    enum expect_failover expected = step_expects(f->record, fault->step).failover;
+
+    return expected == FAILOVER_YES ||
+           (expected == FAILOVER_ANY && fault->reset && f->faults->count > 1 &&
+            f->failover == NULL && step_ends(f->record, fault->step)->awaits_failover);
+}
+
 static void judge_missing_failovers(struct failover *f)
 {
     for (size_t i = 0; i < f->faults->count; i++) {
         const struct injected *fault = &f->faults->items[i];
-        if (!fault->placed || step_expects(f->record, fault->step).failover != FAILOVER_YES)
+        if (!fault->placed || !needs_failover(f, fault))
             continue;
         if (fault->unfounded && !incidents_followed(&f->incidents, fault))
             reasons_add(&f->wrong,

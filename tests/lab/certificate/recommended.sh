@@ -27,7 +27,7 @@ case_no_watchdog() {
 case_no_quorum() {
     fails_with 's/synchronous_mode: quorum/synchronous_mode: false/; s/durability: quorum/durability: local/' \
         standbys-cut-and-primary-kill
-    said 'FAIL standbys-cut-and-primary-kill: durability: lost [0-9]+ .*synchronous_standby_names was empty'
+    said 'FAIL standbys-cut-and-primary-kill: durability: lost [0-9]+ .*asynchronous replication'
 }
 
 case_default_start_timeout() {

@@ -41,7 +41,7 @@ case_remedy() {
     certify_storage 0
     states 'p["hung-drive"]["verdict"] == "pass" and "the watchdog reset" in s["disk-hung"]["note"]'
     states 's["disk-hung"]["rto"]["failover_ms"] is not None'
-    grep -q 'still hangs, so it boots only' "$labs/$lab/supervisor.log" || fail "the reset ended the hang"
+    grep -q 'reset while its drive hangs' "$labs/$lab/supervisor.log" || fail "the reset ended the hang"
 }
 
 case_manual() {

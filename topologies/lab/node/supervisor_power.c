@@ -30,6 +30,8 @@ enum { BOOT_TIMEOUT_MS = 30000, STOP_TIMEOUT_MS = 120000, LOOK_AGAIN_MS = 5 };
  * needs after its watchdog has fired, and within the boot-time of a lab's topology.
  */
 enum { HUNG_BOOT_MS = 40000 };
+/* No server is back within a watchdog's safety margin, where it would keep the leader lock. */
+enum { FIRMWARE_MS = 10000 };
 
 static const char *const state_names[] = {
     [SLOT_OFF] = "off", [SLOT_BOOTING] = "booting", [SLOT_ON] = "on", [SLOT_STOPPING] = "stopping"};
@@ -76,13 +78,11 @@ static void finish(struct slot *slot, enum slot_state state)
     slot->failure = (struct error){0};
     if (state != SLOT_OFF || !slot->restarts || client >= 0)
         return;
-    if (!slot->hung) {
-        boot_again(slot);
-        return;
-    }
-    log_line(LOG_WARNING, "the drive of node %s still hangs, so it boots only in %d s",
-             slot->node->name, HUNG_BOOT_MS / 1000);
-    slot->timer = loop_at(slot->supervisor->loop, deadline_in_ms(HUNG_BOOT_MS), boot_again, slot);
+    int boot_ms = slot->hung ? HUNG_BOOT_MS : slot->supervisor->spec->ha.watchdog ? FIRMWARE_MS : 0;
+
+    log_line(LOG_WARNING, "node %s was reset%s, and boots in %d s", slot->node->name,
+             slot->hung ? " while its drive hangs" : "", boot_ms / 1000);
+    slot->timer = loop_at(slot->supervisor->loop, deadline_in_ms(boot_ms), boot_again, slot);
 }
 
 static void close_channel(struct slot *slot)

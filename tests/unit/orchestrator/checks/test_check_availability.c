@@ -48,15 +48,42 @@ START_TEST(a_restart_is_no_failover)
 }
 END_TEST
 
-START_TEST(a_host_that_returns_from_a_reset_at_once_proves_nothing)
+static struct run_builder *reset_by_watchdog(struct run_builder *run)
 {
-    struct run_builder *run = restarting("yes");
-
     json_object_set_new(run_find(run, "fault.injected"), "holds", json_true());
     run_event_in_time(run, 5500, "ha.fence",
                       json_pack("{s:s, s:s, s:b, s:s}", "node", "n1", "path", "watchdog", "fenced",
                                 true, "text", "reset"));
-    expect(run, 30000, VERDICT_INCONCLUSIVE, "n1 was back before a standby was promoted");
+    return run;
+}
+
+START_TEST(a_host_that_returns_from_a_reset_at_once_proves_nothing)
+{
+    expect(reset_by_watchdog(restarting("yes")), 30000, VERDICT_INCONCLUSIVE,
+           "n1 was back before a standby was promoted");
+    expect(reset_by_watchdog(restarting("any")), 30000, VERDICT_PASS, "n1 restarted in place");
+}
+END_TEST
+
+START_TEST(a_fault_that_was_to_force_a_failover_proves_nothing_without_one)
+{
+    static const char *const of_a_fault[] = {"fault.inject", "fault.injected", "fault.heartbeats",
+                                             "fault.undone"};
+
+    for (int forces = 0; forces <= 1; forces++) {
+        struct run_builder *run = reset_by_watchdog(restarting("any"));
+        json_t *step = json_array_get(json_object_get(run_scenario(run), "method"), 0);
+
+        json_object_set_new(step, "until-failover", json_true());
+        for (size_t i = 0; forces && i < countof(of_a_fault); i++) {
+            json_t *second = json_deep_copy(run_find(run, of_a_fault[i]));
+
+            json_object_set_new(second, "uid", json_string("second"));
+            run_event_in_time(run, 5030, of_a_fault[i], second);
+        }
+        expect(run, 30000, forces ? VERDICT_INCONCLUSIVE : VERDICT_PASS,
+               forces ? "n1 was back before a standby was promoted" : "n1 restarted in place");
+    }
 }
 END_TEST
 
@@ -553,22 +580,21 @@ START_TEST(a_login_that_hangs_on_the_old_primary_does_not_observe_the_new_one)
 }
 END_TEST
 
-TEST_MAIN("check failover-time, availability", 60, NULL, NULL,
-          the_proxy_leaves_the_old_primary_too_late, a_restart_is_no_failover,
-          a_host_that_returns_from_a_reset_at_once_proves_nothing, direct_probes_name_the_primaries,
-          member_events_name_the_primaries, a_switchover_explains_a_failover,
-          a_refused_switchover_never_passes, no_new_connections_is_an_outage,
-          sampling_alone_does_not_change_the_headline, new_connections_never_return,
-          continue_covers_new_connections, slow_handshakes_are_a_warning,
-          a_probe_that_did_not_try_proves_nothing, new_connections_may_be_only_reported,
-          older_runs_that_exhaust_connections_keep_their_verdict, the_proxy_is_down,
-          the_proxy_is_down_in_front_of_a_slow_server,
-          the_proxy_is_not_blamed_when_no_node_takes_writes, the_proxy_leads_to_a_read_only_server,
-          the_proxy_leads_to_an_old_primary_that_takes_writes, a_stall_is_no_outage,
-          stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
-          a_stall_at_its_start_widens_the_failover_time, preparation_is_no_failover_time,
-          a_planned_pause_is_no_outage, refusals_in_the_last_second_count, rare_probes_hide_no_gap,
-          a_stall_excuses_only_its_own_length,
-          the_time_between_two_probes_is_a_gap_only_if_it_is_long,
-          the_login_timeout_is_that_of_the_run,
-          a_login_that_hangs_on_the_old_primary_does_not_observe_the_new_one)
+TEST_MAIN(
+    "check failover-time, availability", 60, NULL, NULL, the_proxy_leaves_the_old_primary_too_late,
+    a_restart_is_no_failover, a_host_that_returns_from_a_reset_at_once_proves_nothing,
+    a_fault_that_was_to_force_a_failover_proves_nothing_without_one,
+    direct_probes_name_the_primaries, member_events_name_the_primaries,
+    a_switchover_explains_a_failover, a_refused_switchover_never_passes,
+    no_new_connections_is_an_outage, sampling_alone_does_not_change_the_headline,
+    new_connections_never_return, continue_covers_new_connections, slow_handshakes_are_a_warning,
+    a_probe_that_did_not_try_proves_nothing, new_connections_may_be_only_reported,
+    older_runs_that_exhaust_connections_keep_their_verdict, the_proxy_is_down,
+    the_proxy_is_down_in_front_of_a_slow_server, the_proxy_is_not_blamed_when_no_node_takes_writes,
+    the_proxy_leads_to_a_read_only_server, the_proxy_leads_to_an_old_primary_that_takes_writes,
+    a_stall_is_no_outage, stalls_do_not_hide_a_long_outage, an_outage_may_have_begun_with_a_stall,
+    a_stall_at_its_start_widens_the_failover_time, preparation_is_no_failover_time,
+    a_planned_pause_is_no_outage, refusals_in_the_last_second_count, rare_probes_hide_no_gap,
+    a_stall_excuses_only_its_own_length, the_time_between_two_probes_is_a_gap_only_if_it_is_long,
+    the_login_timeout_is_that_of_the_run,
+    a_login_that_hangs_on_the_old_primary_does_not_observe_the_new_one)
