@@ -17,7 +17,6 @@
 
 enum { WINDOW_MS = SERVICE_WINDOW_MS + 400, POLL_MS = 200 };
 enum { MARK_MS = 150 };     /* between two marks, at least */
-enum { P99_MS = 30000 };    /* the wait for a p99 that is only reported */
 enum { FOLLOWS_MS = 2500 }; /* an outage that shows so soon after a fault belongs to it */
 
 static double promised_share(const struct engine *engine)
@@ -42,28 +41,16 @@ static bool rate_is_low(const struct engine *engine)
     return load_stalled(engine) || load_rate(engine) + 1 < least_rate(engine);
 }
 
+/* 0 if none is promised. No check then judges the p99, so nothing waits for it. */
 static int64_t p99_limit_ns(const struct engine *engine)
 {
-    int64_t promised_ms = engine->topology->service.p99_ms;
-
-    return promised_ms > 0 ? promised_ms * NS_PER_MS
-                           : service_p99_limit_ns(1000 * workload_of(engine)->service.usual_p99_us);
-}
-
-/* A p99 that is not promised is only reported, and only a certificate waits for that. */
-static bool p99_counts(const struct engine *engine)
-{
-    int64_t since_ns = workload_of(engine)->service.since_ns;
-
-    return engine->topology->service.p99_ms > 0 ||
-           (engine->options->certifying && since_ns != 0 &&
-            !deadline_passed(since_ns + P99_MS * NS_PER_MS));
+    return engine->topology->service.p99_ms * NS_PER_MS;
 }
 
 /* A p99 over the limit does not say how many writes were late, so all of them count. */
 static bool is_late(const struct engine *engine)
 {
-    return 1000 * load_view(engine, NULL).p99_us > p99_limit_ns(engine);
+    return p99_limit_ns(engine) > 0 && 1000 * load_view(engine, NULL).p99_us > p99_limit_ns(engine);
 }
 
 /* A step may have begun and ended since the last status. */
@@ -86,7 +73,6 @@ static void follow_baseline(const struct engine *engine, struct load_sample now)
 {
     struct workload_run *self = workload_of(engine);
     const struct load_sample from = self->service.baseline;
-    int64_t p99_us = load_view(engine, NULL).p99_us;
 
     for (size_t i = 0; engine->method.steps != NULL && i < engine->scenario->step_count; i++)
         if (engine->method.steps[i].step->kind != STEP_PAUSE &&
@@ -99,8 +85,6 @@ static void follow_baseline(const struct engine *engine, struct load_sample now)
     else if (now.at_ns - from.at_ns >= NS_PER_SECOND)
         self->service.usual_rate =
             (double) (now.acked - from.acked) * NS_PER_SECOND / (double) (now.at_ns - from.at_ns);
-    if (p99_us > 0 && (self->service.usual_p99_us == 0 || p99_us < self->service.usual_p99_us))
-        self->service.usual_p99_us = p99_us;
 }
 
 static void add_mark(const struct engine *engine, struct load_sample now)
@@ -140,12 +124,12 @@ static bool is_normal(const struct engine *engine)
     const struct service_mark *marks = self->service.marks;
     size_t count = self->service.mark_count;
 
-    if (count == 0 || rate_is_low(engine) || (p99_counts(engine) && is_late(engine)))
+    if (count == 0 || rate_is_low(engine) || is_late(engine))
         return false;
     const struct period watched = {MAX(self->service.watched_ns, marks[0].at_ns),
                                    marks[count - 1].at_ns};
     const struct service_limits limits = {.rate = least_rate(engine),
-                                          .p99_ns = p99_counts(engine) ? p99_limit_ns(engine) : 0};
+                                          .p99_ns = p99_limit_ns(engine)};
     return poor_time_of_marks(marks, count, watched, limits).normal_ns >= WINDOW_MS * NS_PER_MS &&
            (self->service.since_ns == 0 ||
             stated_load_return(arena, engine, self->service.since_ns, promised_share(engine))

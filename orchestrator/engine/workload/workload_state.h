@@ -51,8 +51,7 @@ struct workload_run {
         int64_t watched_ns; /* since when nothing has disturbed it */
         struct service_mark marks[SERVICE_MARKS]; /* the latest statuses */
         size_t mark_count;
-        int64_t usual_p99_us; /* the lowest before the first fault */
-        int64_t since_ns;     /* the end of the last fault, or of its outage */
+        int64_t since_ns; /* the end of the last fault, or of its outage */
         uint32_t timeline;
         int64_t warm_ns;             /* the end of the workload's warm-up */
         struct load_sample baseline; /* the last one before that */
