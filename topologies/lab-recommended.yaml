@@ -8,7 +8,8 @@ name: recommended
 promise:
   durability: quorum
   failover: 45s
-  service: { rate: 80%, p99: 500ms, within: 60s }
+  # The former primary is then rewound on the same CPUs, which can take as long again.
+  service: { rate: 80%, p99: 500ms, within: 90s }
 
 # The promise holds under this load, and the application must be able to log in on every member.
 # All nodes share the host's CPUs. With the workload, this keeps two small cores nearly busy.

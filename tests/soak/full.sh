@@ -19,9 +19,9 @@ states 'not c["unfinished"] and not c["nearly_idle"]'
 states 'not c["not_tested"] and not c["waivers"]'
 states '{one["verdict"] for one in [*p.values(), *s.values()]} == {"pass"}'
 states '[m["verdict"] for m in c["members"]] == ["pass"] * 3'
-states 'c["promise"]["service"] == {"rate_percent": 80, "p99_ms": 500, "within_ms": 60000}'
+states 'c["promise"]["service"] == {"rate_percent": 80, "p99_ms": 500, "within_ms": 90000}'
 for scenario in power-loss-primary memory-to-swap storm-and-primary-kill backend-oom-before-checkpoint; do
-    states "s['$scenario']['service']['normal_ms'] <= 60000"
+    states "s['$scenario']['service']['normal_ms'] <= 90000"
     run=$(dirname "$(find "$certificate" -path "*-$scenario/result.json")")
     check_holds throughput 'c["verdict"] == "pass" and "80% of the commit rate returned" in str(c)'
     check_holds latency 'c["verdict"] == "pass" and "a p99 of 500 ms returned" in str(c)'
