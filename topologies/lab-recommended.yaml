@@ -60,10 +60,11 @@ database:
     archive_timeout: 60s
     # Crash recovery replays at most two such intervals, and must fit into primary_start_timeout.
     checkpoint_timeout: 40s
-    max_wal_size: 512MB
+    max_wal_size: 256MB
     min_wal_size: 128MB
     # Above max_wal_size, so that a former primary still has the WAL for its rewind.
-    wal_keep_size: 640MB
+    # It is little more than that, since pg_rewind copies all of pg_wal.
+    wal_keep_size: 320MB
     # Under half of the WAL volume, so that the slot of an absent standby cannot fill it.
     max_slot_wal_keep_size: 768MB
     # These fit a node's memory.
