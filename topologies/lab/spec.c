@@ -28,13 +28,23 @@ struct sections {
     const char *schema, *name;
     const char *storage;
     const struct yaml_node *promise, *ha, *database, *archive, *nodes, *read_endpoint, *load,
-        *kernel;
+        *kernel, *endpoint;
 };
 
 #define FIELD(of, key, kind, member, ...)                                                          \
     {.name = key, .type = kind, .offset = offsetof(of, member), __VA_ARGS__}
 
 #define SPEC_FIELD(...) FIELD(struct lab_spec, __VA_ARGS__)
+
+static const struct yaml_field endpoint_fields[] = {
+    SPEC_FIELD("check-interval", YAML_DURATION, endpoint.interval_ms, .minimum = 1,
+               .maximum = 600000),
+    SPEC_FIELD("fast-interval", YAML_DURATION, endpoint.fast_interval_ms, .minimum = 1,
+               .maximum = 600000),
+    SPEC_FIELD("rise", YAML_INTEGER, endpoint.rise, .minimum = 1, .maximum = 100),
+    SPEC_FIELD("fall", YAML_INTEGER, endpoint.fall, .minimum = 1, .maximum = 100),
+    {.type = YAML_END},
+};
 
 static const struct yaml_field read_endpoint_fields[] = {
     SPEC_FIELD("check", YAML_TEXT, read_check, .required = true),
@@ -393,6 +403,7 @@ const struct yaml_field lab_file_fields[] = {
     FIELD(struct sections, "promise", YAML_NODE, promise, .fields = promise_fields),
     FIELD(struct sections, "ha", YAML_NODE, ha, .fields = lab_ha_fields),
     FIELD(struct sections, "database", YAML_NODE, database, .fields = database_fields),
+    FIELD(struct sections, "endpoint", YAML_NODE, endpoint, .fields = endpoint_fields),
     FIELD(struct sections, "read-endpoint", YAML_NODE, read_endpoint,
           .fields = read_endpoint_fields),
     FIELD(struct sections, "archive", YAML_NODE, archive, .fields = archive_fields),
@@ -415,6 +426,23 @@ static void read_consumers(const struct sections *sections, struct lab_spec *spe
     if (spec->read_check != NULL &&
         (spec->read_check[0] != '/' || strpbrk(spec->read_check, " \t\r\n#'\"\\") != NULL))
         yaml_complain(errors, sections->read_endpoint, "check must be a path such as /replica");
+}
+
+/* With the section, a key that is left out has HAProxy's own default. */
+static void read_endpoint(const struct yaml_node *section, struct lab_spec *spec,
+                          struct yaml_errors *errors)
+{
+    if (section == NULL) {
+        spec->endpoint = (struct lab_health_check){
+            .interval_ms = 1000, .fast_interval_ms = 500, .rise = 3, .fall = 3};
+        return;
+    }
+    spec->endpoint = (struct lab_health_check){.interval_ms = 2000, .rise = 2, .fall = 3};
+    yaml_read(section, endpoint_fields, spec, errors);
+    if (spec->endpoint.fast_interval_ms == 0)
+        spec->endpoint.fast_interval_ms = spec->endpoint.interval_ms;
+    if (spec->ha.daemon == NULL)
+        yaml_complain(errors, section, "endpoint needs Patroni, since only its lab has HAProxy");
 }
 
 static void read_load(const struct yaml_node *section, struct lab_spec *spec,
@@ -464,6 +492,7 @@ static void read_root(struct arena *arena, const struct yaml_node *root, const c
     if (sections.nodes != NULL)
         read_nodes(arena, sections.nodes, spec, errors);
     lab_read_ha(arena, root, manager, spec, errors);
+    read_endpoint(sections.endpoint, spec, errors);
     read_consumers(&sections, spec, errors);
     read_load(sections.load, spec, errors);
     read_kernel(arena, sections.kernel, spec, errors);

@@ -150,8 +150,9 @@ static void put_endpoint(struct buffer *text, const struct lab_spec *spec)
         buffer_printf(text,
                       "endpoint: { address: %s, port: %d, check-interval: %dms, fast-interval: "
                       "%dms, rise: %d }\n",
-                      lab_first(spec, ROLE_PROXY)->address, HAPROXY_PORT, HAPROXY_INTER_MS,
-                      HAPROXY_FASTINTER_MS, HAPROXY_RISE);
+                      lab_first(spec, ROLE_PROXY)->address, HAPROXY_PORT,
+                      (int) spec->endpoint.interval_ms, (int) spec->endpoint.fast_interval_ms,
+                      (int) spec->endpoint.rise);
         if (spec->read_check != NULL)
             buffer_printf(text, "read-endpoint: { address: %s, port: %d }\n",
                           lab_first(spec, ROLE_PROXY)->address, HAPROXY_READ_PORT);

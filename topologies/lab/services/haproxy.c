@@ -22,9 +22,11 @@ static void put_listener(const struct lab_spec *spec, const char *name, int port
                   "    bind :%d\n"
                   "    option httpchk OPTIONS %s\n"
                   "    http-check expect status 200\n"
-                  "    default-server inter %d fastinter %d rise %d fall 3 on-marked-down "
+                  "    default-server inter %d fastinter %d rise %d fall %d on-marked-down "
                   "shutdown-sessions\n",
-                  name, port, check, HAPROXY_INTER_MS, HAPROXY_FASTINTER_MS, HAPROXY_RISE);
+                  name, port, check, (int) spec->endpoint.interval_ms,
+                  (int) spec->endpoint.fast_interval_ms, (int) spec->endpoint.rise,
+                  (int) spec->endpoint.fall);
     for (size_t i = 0; i < spec->node_count; i++)
         if ((spec->nodes[i].roles & ROLE_DATABASE) != 0)
             buffer_printf(text, "    server %s %s:%d check port %d\n", spec->nodes[i].name,

@@ -8,13 +8,7 @@
 
 #define HAPROXY_PROGRAM "haproxy"
 #define HAPROXY_CONFIG NODE_SYSTEM "/haproxy.cfg"
-enum {
-    HAPROXY_PORT = 5000,
-    HAPROXY_READ_PORT = 5001,
-    HAPROXY_INTER_MS = 1000,
-    HAPROXY_FASTINTER_MS = 500,
-    HAPROXY_RISE = 3
-};
+enum { HAPROXY_PORT = 5000, HAPROXY_READ_PORT = 5001 };
 
 void lab_haproxy_config(const struct lab_spec *spec, struct buffer *text);
 

@@ -284,6 +284,19 @@ START_TEST(etcd_knows_its_peers)
 }
 END_TEST
 
+START_TEST(the_file_sets_the_health_checks)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(65536);
+
+    lab_haproxy_config(
+        load(lab_file("ha: {manager: patroni}\nendpoint: {check-interval: 3s, rise: 4}",
+                      THREE CLIENT),
+             NULL),
+        &text);
+    assert_contains(buffer_text(&text), "inter 3000 fastinter 3000 rise 4 fall 3");
+}
+END_TEST
+
 START_TEST(haproxy_accepts_its_configuration)
 {
     OWNED_BUFFER struct buffer text = BUFFER(65536);
@@ -326,7 +339,8 @@ int main(void)
                                   mistakes_are_named,
                                   the_synchronous_mode_follows_the_promise_unless_the_file_sets_it,
                                   patroni_never_gets_the_hosts_watchdog,
-                                  etcd_knows_its_peers};
+                                  etcd_knows_its_peers,
+                                  the_file_sets_the_health_checks};
     const TTest *const programs[] = {haproxy_accepts_its_configuration,
                                      patroni_accepts_its_configuration};
 
