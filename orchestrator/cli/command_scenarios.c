@@ -303,7 +303,6 @@ static bool has_word(const char *text, const char *word)
     return false;
 }
 
-/* If the search finds nothing, list_file() reports the name and suggests a similar one. */
 static enum status list_named(struct arena *arena, const char *name, struct error *err)
 {
     struct catalog catalog = {0};
@@ -320,8 +319,12 @@ static enum status list_named(struct arena *arena, const char *name, struct erro
             has_word(scenario->description, name))
             catalog.scenarios.items[count++] = scenario;
     }
-    if (count == 0)
-        return list_file(arena, name, err);
+    if (count == 0) {
+        error_set(err, STATUS_NOT_FOUND, "no shipped scenario has a word that begins with %s",
+                  name);
+        files_suggest_scenario(arena, name, err);
+        return STATUS_NOT_FOUND;
+    }
     print_scenarios(arena, catalog.scenarios.items, count);
     return STATUS_OK;
 }

@@ -82,7 +82,8 @@ listed '^storm-and-primary-kill ' storm
 listed '^multixact-sessions ' multixact
 "$ordeal" scenarios storm | grep '^store' && failed=1
 "$ordeal" scenarios primary-kill | grep '^storm-and-primary-kill ' && failed=1
-for missing in emory ./memory memory.yaml; do
+expect 4 'no shipped scenario has a word that begins with emory' scenarios emory
+for missing in ./memory memory.yaml; do
     expect 4 'No such file' scenarios $missing
 done
 cp wait.yaml storm.yaml
