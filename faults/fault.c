@@ -137,13 +137,11 @@ unsigned fault_causes(const struct fault *fault, const json_t *params, const jso
 
 unsigned fault_impact(const struct fault *fault, const json_t *params)
 {
-    static const unsigned of_failure[] = {[FAILURE_NODE] = IMPACT_NODE,
-                                          [FAILURE_POSTGRES] = IMPACT_SERVER,
-                                          [FAILURE_HANG] = IMPACT_SERVER,
-                                          [FAILURE_MANAGER] = IMPACT_MANAGER,
-                                          [FAILURE_MANAGER_EXIT] = IMPACT_MANAGER,
-                                          [FAILURE_DCS_LINK] = IMPACT_DCS_LINK,
-                                          [FAILURE_SWITCHOVER] = 0};
+    static const unsigned of_failure[] = {
+        [FAILURE_NODE] = IMPACT_NODE,         [FAILURE_POSTGRES] = IMPACT_SERVER,
+        [FAILURE_HANG] = IMPACT_SERVER,       [FAILURE_PARTIAL_HANG] = IMPACT_SERVER,
+        [FAILURE_MANAGER] = IMPACT_MANAGER,   [FAILURE_MANAGER_EXIT] = IMPACT_MANAGER,
+        [FAILURE_DCS_LINK] = IMPACT_DCS_LINK, [FAILURE_SWITCHOVER] = 0};
     OWNED_ARENA struct arena *arena = arena_new();
 
     if (fault->impact != NULL)

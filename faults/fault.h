@@ -52,7 +52,8 @@ enum fault_failure {
     FAILURE_OTHER,        /* none of these: no failover time is predicted */
     FAILURE_NODE,         /* the node is gone, or cut off from everybody */
     FAILURE_POSTGRES,     /* PostgreSQL has crashed; the manager runs */
-    FAILURE_HANG,         /* PostgreSQL or its disk hangs, which can block the manager, too */
+    FAILURE_HANG,         /* PostgreSQL hangs, which blocks the manager's queries, too */
+    FAILURE_PARTIAL_HANG, /* its drive or its postmaster hangs; open sessions still answer reads */
     FAILURE_MANAGER,      /* the manager's daemon hangs; PostgreSQL runs */
     FAILURE_MANAGER_EXIT, /* the daemon dies; its service manager may start it again */
     FAILURE_DCS_LINK,     /* the node cannot reach the DCS */

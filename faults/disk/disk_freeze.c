@@ -138,7 +138,7 @@ static enum status observe(const struct fault_context *, const struct undo_recor
 
 static enum fault_failure failure(const struct fault_params *)
 {
-    return FAILURE_HANG;
+    return FAILURE_PARTIAL_HANG;
 }
 
 static unsigned causes(const struct fault_params *params, const json_t *numbers)

@@ -321,7 +321,9 @@ static enum fault_failure failure(const struct fault_params *params)
 
     if (process_word_is_manager(process))
         return FAILURE_MANAGER;
-    return process_word_has_postmaster(process) ? FAILURE_HANG : FAILURE_OTHER;
+    if (strcmp(process, PROCESS_EVERYTHING) == 0)
+        return FAILURE_HANG;
+    return process_word_has_postmaster(process) ? FAILURE_PARTIAL_HANG : FAILURE_OTHER;
 }
 
 static unsigned impact(const struct fault_params *params)

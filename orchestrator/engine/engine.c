@@ -318,6 +318,7 @@ static void journal_start(struct engine *engine)
                 .delay_ms = options->delay_ms, .production = options->production,
                 .settings = options->settings, .gameday = options->gameday,
                 .certifying = options->certifying,
+                .skippable = options->scenario->optional || options->certifying,
                 .default_checks = engine->scenario->default_checks, .prefix = engine->prefix);
     schema_with(start, "scenario", scenario_json(engine->scenario));
     schema_with(start, "topology", topology_json(engine->topology, engine->ha.driver));

@@ -31,6 +31,11 @@ static constexpr int64_t MIB = 1048576;
 
 static const char no_room[] = "run-directory";
 
+static struct opt_int if_positive(int64_t number)
+{
+    return (struct opt_int){number, number > 0};
+}
+
 /* ---- findings ---- */
 
 static void journal_finding(struct engine *engine, enum finding_level level, const char *finding,
@@ -194,8 +199,8 @@ void preflight_journal_settings(struct engine *engine)
 
     JOURNAL(engine->journal, ha_settings, .manager = engine->ha.driver->name,
             .values = {settings->values}, .failover_ms = settings->failover_ms,
-            .rejoin_ms = settings->rejoin_ms, .watchdog_ms = settings->watchdog_ms,
-            .durability_advice = settings->durability_advice,
+            .crash_ms = if_positive(settings->crash_ms), .rejoin_ms = settings->rejoin_ms,
+            .watchdog_ms = settings->watchdog_ms, .durability_advice = settings->durability_advice,
             .failover_advice =
                 settings->failover_advice == NULL
                     ? NULL
@@ -256,11 +261,6 @@ static enum status check_cluster(struct inspection *inspection, struct error *er
         snprintf(engine->preflight.primary, sizeof engine->preflight.primary, "%s",
                  state->primary->name);
     return STATUS_OK;
-}
-
-static struct opt_int if_positive(int64_t size)
-{
-    return (struct opt_int){size, size > 0};
 }
 
 static void journal_sizes(const struct inspection *inspection)

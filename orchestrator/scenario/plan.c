@@ -606,9 +606,16 @@ static void write_window(const struct step *step, const struct ha *ha, enum faul
 {
     struct ha_window window = {0};
 
-    if (failure == FAILURE_OTHER || ha->driver->predict == NULL ||
-        !ha->driver->predict(ha, failure, &window))
+    if (failure == FAILURE_OTHER || ha->driver->predict == NULL)
         return;
+    if (!ha->driver->predict(ha, failure, &window)) {
+        if (failure == FAILURE_PARTIAL_HANG)
+            buffer_printf(text,
+                          "predicted  step %s: no failover by the HA manager alone, since its "
+                          "queries still get answers\n",
+                          step->name);
+        return;
+    }
     buffer_printf(text, "predicted  step %s (%s): writes return after %.1f to %.1f s\n", step->name,
                   outlook_failure_name(failure), (double) window.min_ms / 1000,
                   (double) window.max_ms / 1000);

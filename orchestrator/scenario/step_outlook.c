@@ -103,8 +103,8 @@ bool outlook_resets(const struct step *step, const struct ha_settings *settings)
     bool loses_dcs = cuts_links(step) && (failure == FAILURE_NODE || failure == FAILURE_DCS_LINK);
 
     return settings->watchdog_ms > 0 &&
-           (loses_dcs || failure == FAILURE_HANG || failure == FAILURE_MANAGER ||
-            failure == FAILURE_MANAGER_EXIT) &&
+           (loses_dcs || failure == FAILURE_HANG || failure == FAILURE_PARTIAL_HANG ||
+            failure == FAILURE_MANAGER || failure == FAILURE_MANAGER_EXIT) &&
            (step->target.as_of_start || !(target_has_role(&step->target, "standby") ||
                                           target_has_role(&step->target, "sync-standby") ||
                                           target_has_role(&step->target, "spare-standby")));
@@ -170,11 +170,15 @@ enum fault_failure outlook_failure(const struct step *step, const json_t *params
 
 const char *outlook_failure_name(enum fault_failure failure)
 {
-    static const char *const names[] = {
-        [FAILURE_OTHER] = "other",       [FAILURE_NODE] = "node",
-        [FAILURE_POSTGRES] = "postgres", [FAILURE_HANG] = "hang",
-        [FAILURE_MANAGER] = "manager",   [FAILURE_MANAGER_EXIT] = "manager-exit",
-        [FAILURE_DCS_LINK] = "dcs-link", [FAILURE_SWITCHOVER] = "switchover"};
+    static const char *const names[] = {[FAILURE_OTHER] = "other",
+                                        [FAILURE_NODE] = "node",
+                                        [FAILURE_POSTGRES] = "postgres",
+                                        [FAILURE_HANG] = "hang",
+                                        [FAILURE_MANAGER] = "manager",
+                                        [FAILURE_MANAGER_EXIT] = "manager-exit",
+                                        [FAILURE_DCS_LINK] = "dcs-link",
+                                        [FAILURE_SWITCHOVER] = "switchover",
+                                        [FAILURE_PARTIAL_HANG] = "partial-hang"};
 
     return names[failure];
 }
@@ -204,7 +208,7 @@ bool outlook_stops_replication(const struct step *step)
     enum fault_failure failure = own_failure(step, step->params);
 
     return failure == FAILURE_NODE || failure == FAILURE_POSTGRES || failure == FAILURE_HANG ||
-           cuts_links(step);
+           failure == FAILURE_PARTIAL_HANG || cuts_links(step);
 }
 
 enum expect_writes outlook_writes(const struct step *step, const struct ha *ha,

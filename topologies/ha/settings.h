@@ -11,6 +11,7 @@ enum ha_sync_sites { SYNC_ALL_SITES, SYNC_PREFERRED_SITES, SYNC_SAME_SITE, SYNC_
 /* What the manager's own configuration means for a run. All zero where nothing is known. */
 struct ha_settings {
     int64_t failover_ms;  /* by then writes are back after the primary's node was lost */
+    int64_t crash_ms;     /* the same after a crash of a server that does not start again */
     int64_t cycle_ms;     /* between two checks of a member by its manager */
     int64_t rejoin_ms;    /* how long the manager may take to notice a member that has returned */
     int64_t reaction_ms;  /* how long after a fault's end it may still demote the primary */

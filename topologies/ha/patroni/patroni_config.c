@@ -233,9 +233,12 @@ bool patroni_predict(const struct patroni_config *config, const struct topology 
 {
     struct ha_window window = {0};
 
-    /* in failsafe mode a leader that reaches all members keeps the lead without the DCS */
+    /*
+     * A leader keeps the lead while its open session answers, and in failsafe mode also without the
+     * DCS if it reaches all members.
+     */
     if (failure == FAILURE_OTHER || failure == FAILURE_MANAGER_EXIT ||
-        (failure == FAILURE_DCS_LINK && config->failsafe_mode))
+        failure == FAILURE_PARTIAL_HANG || (failure == FAILURE_DCS_LINK && config->failsafe_mode))
         return false;
     if (failure == FAILURE_POSTGRES) {
         add_crash(&window, config, topology);
@@ -270,6 +273,18 @@ int64_t patroni_failed_start_ms(const struct patroni_config *config,
     at_once.primary_start_timeout = 0;
     patroni_predict(&at_once, topology, FAILURE_POSTGRES, &window);
     return window.max_ms + (config->loop_wait + config->primary_start_timeout) * SECOND_MS;
+}
+
+/* With a short primary_start_timeout, a restart that succeeds can be the longer case. */
+static int64_t longest_crash_ms(const struct patroni_config *config,
+                                const struct topology *topology)
+{
+    struct ha_window restart = {0};
+
+    patroni_predict(config, topology, FAILURE_POSTGRES, &restart);
+    return config->primary_start_timeout == 0
+               ? restart.max_ms
+               : MAX(restart.max_ms, patroni_failed_start_ms(config, topology));
 }
 
 static const char *failover_advice(struct arena *arena, const struct patroni_config *config,
@@ -326,6 +341,7 @@ struct ha_settings patroni_settings(struct arena *arena, const struct patroni_co
     int64_t rejoin_s = config->ttl + 4 * config->loop_wait + 2 * config->retry_timeout;
 
     return (struct ha_settings){.failover_ms = patroni_lost_node_ms(config, topology),
+                                .crash_ms = longest_crash_ms(config, topology),
                                 .cycle_ms = config->loop_wait * SECOND_MS,
                                 .rejoin_ms = rejoin_s * SECOND_MS,
                                 .reaction_ms = config->retry_timeout * SECOND_MS,

@@ -335,6 +335,13 @@ START_TEST(a_plan_shows_the_window_and_the_watchdog)
                      "watchdog   step a: the primary's host will be reset within 15s; its policy "
                      "must allow node.reboot\n"
                      "predicted  step b (node): writes return after 16.0 to 29.0 s\n");
+    buffer_reset(&text);
+    plan_outlook(
+        arena,
+        load("method: [{ name: d, fault: disk.freeze, for: 9s, target: { role: primary } }]"), &ha,
+        &state, 1, &text);
+    ck_assert_ptr_nonnull(
+        strstr(buffer_text(&text), "step d: no failover by the HA manager alone"));
 }
 END_TEST
 

@@ -200,7 +200,8 @@ END_TEST
 START_TEST(ttl_moves_only_the_windows_that_wait_for_the_lock)
 {
     for (enum fault_failure failure = FAILURE_NODE; failure <= FAILURE_SWITCHOVER; failure++) {
-        if (failure == FAILURE_MANAGER_EXIT) { /* that depends on the service manager */
+        /* The first depends on the service manager, and Patroni does not notice the second. */
+        if (failure == FAILURE_MANAGER_EXIT || failure == FAILURE_PARTIAL_HANG) {
             const struct patroni_config config = config_of(LAB);
             ck_assert(!patroni_predict(&config, &topology, failure, &(struct ha_window){0}));
             continue;
