@@ -85,3 +85,13 @@ const char *words_within(struct arena *arena, const char *text, size_t bytes)
     utf8_print(words, bytes + 1, "%s", text);
     return words;
 }
+
+const char *words_more_than(struct arena *arena, double ms)
+{
+    return arena_printf(arena, "more than %lld s", (long long) (ms / 1000));
+}
+
+const char *words_until_undo(struct arena *arena, double ms)
+{
+    return arena_printf(arena, "%s, did not recover by itself", words_more_than(arena, ms));
+}

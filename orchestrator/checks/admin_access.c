@@ -121,8 +121,8 @@ static void find_failovers(struct access *access)
         const struct gap *gap = &outage->gaps[i];
 
         if (gap->to > gap->from || follows_step(analysis, gap))
-            access->failovers.items[access->failovers.count++] =
-                (struct outage_span){gap->begin_ns, gap->end_ns, gap->open, 0, NULL};
+            access->failovers.items[access->failovers.count++] = (struct outage_span){
+                .begin_ns = gap->begin_ns, .end_ns = gap->end_ns, .open = gap->open};
     }
 }
 

@@ -232,13 +232,15 @@ void against_promised_p99(struct analysis *analysis, struct promise_findings *fi
         return;
     const struct service_return *found = service_return_of(analysis);
     const struct poor_time rate = analysis->faults.count > 0 ? found->rate : found->rate_before;
+    bool unsteady = found->end.p99_ns.value <= (double) found->limits.p99_ns;
     findings->result->follows =
         rate.state != SERVICE_BACK || in_ms(rate.ns) > (double) promise->within_ms;
-    judge_return(analysis,
-                 (struct promised){arena_printf(analysis->arena, "a p99 of %g ms",
-                                                (double) promise->p99_ms.value),
-                                   found->p99_before, found->p99,
-                                   p99_text(analysis->arena, &found->start, ""),
-                                   p99_text(analysis->arena, &found->end, " at the end")},
-                 findings);
+    judge_return(
+        analysis,
+        (struct promised){
+            arena_printf(analysis->arena, "a p99 of %g ms", (double) promise->p99_ms.value),
+            found->p99_before, found->p99, p99_text(analysis->arena, &found->start, ""),
+            p99_text(analysis->arena, &found->end,
+                     unsteady ? " at the end" SERVICE_UNSTEADY : " at the end")},
+        findings);
 }

@@ -17,22 +17,23 @@ enum verdict { VERDICT_INCONCLUSIVE, VERDICT_PASS, VERDICT_FAIL, VERDICT_SKIPPED
 
 struct check_result {
     enum verdict verdict;
-    char text[1024];         /* one line for people, with the numbers that decided */
-    json_t *value;           /* number, or NULL when it has none */
-    json_t *bound;           /* its limit, or NULL */
-    const char *unit;        /* "ms", "transactions" ..., or NULL */
-    json_t *resolution;      /* number in the same unit: resolution or error of the measurement */
-    const char *evidence;    /* path within the run directory */
-    json_t *details;         /* object, only for result.json; nothing else reads it */
-    json_t *unjudged;        /* array of strings: what it could not evaluate */
-    json_t *warnings;        /* array of strings; also in the details */
-    const char *omitted;     /* what a pass has left out of its own subject, or NULL */
-    int64_t failed_ns;       /* by then its failure was certain; 0: only at the end of the run */
-    bool leads;              /* a failure that explains those of other checks */
-    bool always_counts;      /* it counts even if the scenario omits the check */
-    bool follows;            /* a failure that comes from a member that has not recovered */
-    bool without_ledgers;    /* a failure in which the workers' ledgers have no part */
-    bool of_growth;          /* it depends on how long the workload ran, such as used space */
+    char text[1024];       /* one line for people, with the numbers that decided */
+    json_t *value;         /* number, or NULL when it has none */
+    json_t *bound;         /* its limit, or NULL */
+    const char *unit;      /* "ms", "transactions" ..., or NULL */
+    const char *qualifier; /* follows the value in reports, if the unit says too little; or NULL */
+    json_t *resolution;    /* number in the same unit: resolution or error of the measurement */
+    const char *evidence;  /* path within the run directory */
+    json_t *details;       /* object, only for result.json; nothing else reads it */
+    json_t *unjudged;      /* array of strings: what it could not evaluate */
+    json_t *warnings;      /* array of strings; also in the details */
+    const char *omitted;   /* what a pass has left out of its own subject, or NULL */
+    int64_t failed_ns;     /* by then its failure was certain; 0: only at the end of the run */
+    bool leads;            /* a failure that explains those of other checks */
+    bool always_counts;    /* it counts even if the scenario omits the check */
+    bool follows;          /* a failure that comes from a member that has not recovered */
+    bool without_ledgers;  /* a failure in which the workers' ledgers have no part */
+    bool of_growth;        /* it depends on how long the workload ran, such as used space */
     struct figures *figures; /* set by the caller, and shared by all checks of the run */
 };
 

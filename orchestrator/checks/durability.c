@@ -546,6 +546,8 @@ static void describe(struct durability *d)
     result->value = d->verified ? json_integer((json_int_t) violations) : NULL;
     result->bound = json_integer(0);
     result->unit = "transactions";
+    if (d->counts.lost > forbidden_losses(d))
+        result->qualifier = "against the promise";
     result->resolution = json_integer(0);
     result->evidence = d->primary == NULL ? "ledger/"
                                           : arena_printf(d->arena, "ledger/present-%s.tokens",

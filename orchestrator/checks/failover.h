@@ -56,6 +56,10 @@ struct interval failover_outside_stalls(const struct failover *f, const struct g
                                         const struct injected *fault);
 /* False for the jitter that a healthy cluster has, too. It decides the wording, never a verdict. */
 bool failover_is_outage(const struct failover *f, const struct incident *incident);
+/* Did it last until Ordeal undid its fault, although the step does not let writes wait for that? */
+bool failover_until_undo(const struct failover *f, const struct gap *gap);
+/* "2.013 s ± 0.005 s", "at least ..." or "more than 52 s, did not recover by itself". */
+const char *failover_length_text(const struct failover *f, const struct gap *gap);
 /* The longest outage, of established sessions or of new connections. */
 const struct gap *failover_headline(const struct failover *f);
 /* Was there a failover whose time is known? */

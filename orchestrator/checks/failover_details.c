@@ -6,6 +6,13 @@
 
 /* --- figures ---------------------------------------------------------------------------------- */
 
+static struct outage_span span_of(const struct failover *f, const struct gap *gap,
+                                  const struct outage_phases *phases)
+{
+    return (struct outage_span){gap->begin_ns,      gap->end_ns, gap->open,
+                                gap->resolution_ns, phases,      failover_until_undo(f, gap)};
+}
+
 /* In order of time; those of new connections may contain those of established sessions. */
 static void set_outages(const struct failover *f, struct availability *figures)
 {
@@ -14,14 +21,14 @@ static void set_outages(const struct failover *f, struct availability *figures)
     size_t count = 0;
 
     EACH (item, f->incidents)
-        if (failover_is_outage(f, item))
-            spans[count++] =
-                (struct outage_span){item->gap.begin_ns, item->gap.end_ns, item->gap.open,
-                                     item->gap.resolution_ns, item->phases};
+        if (failover_is_outage(f, item)) {
+            spans[count++] = span_of(f, &item->gap, item->phases);
+            figures->count++;
+            figures->total_ns += failover_length_ns(item);
+        }
     EACH (item, f->connections)
         if (item->own && failover_requires(f, item))
-            spans[count++] = (struct outage_span){item->gap.begin_ns, item->gap.end_ns,
-                                                  item->gap.open, item->gap.resolution_ns, NULL};
+            spans[count++] = span_of(f, &item->gap, NULL);
     series_sort_items(spans, count, sizeof *spans);
     figures->outages.count = count;
     figures->outages.items = spans;
@@ -47,10 +54,12 @@ void failover_set_figures(struct failover *f)
         .measured = true,
         .interrupted = f->interrupted,
         .open = headline->open,
+        .until_undo = f->interrupted && failover_until_undo(f, headline),
         .outage_ns = headline->end_ns - headline->begin_ns,
         .resolution_ns = headline->resolution_ns,
         .of_new_connections = f->longest_connections != NULL,
         .established_ns = failover_length_ns(f->longest),
+        .time_spent = f->longest->phases,
         .only_new_connections =
             f->longest_connections != NULL && failover_length_ns(f->longest) < NS_PER_SECOND,
         .new_connections_ns = reported_connections_ns(f),
@@ -181,6 +190,7 @@ static void describe_outage(struct failover *f)
 
     result->value = ms_json(headline->end_ns - headline->begin_ns);
     result->resolution = ms_json(headline->resolution_ns);
+    result->qualifier = result->figures->availability.until_undo ? "until Ordeal's undo" : NULL;
     check_detail(result, "established_outage_ms", ms_json(failover_length_ns(f->longest)));
     check_detail(result, "new_connections", connections_json(f));
     if (cause != NULL)

@@ -19,6 +19,7 @@
 #include "faults/fault.h"
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/outage/endpoint_cause.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/checks/failover.h"
 
 /* A failover counts from its fault: the old primary may have answered for long after that. */
@@ -53,6 +54,31 @@ static bool lasted_until_undo(const struct incident *incident)
 
     return fault != NULL && !fault->reset && !incident->failover && !gap->open &&
            gap->begin_ns < fault->held_ns && gap->end_ns >= fault->held_ns;
+}
+
+/* A gap that began just before the undo says nothing about what the cluster would have done. */
+static bool waited_for_undo(const struct injected *fault, const struct gap *gap)
+{
+    const struct fault *kind = fault_find(fault->fault);
+
+    return kind != NULL && kind->holds &&
+           lasted_until_undo(&(struct incident){.gap = *gap, .fault = fault}) &&
+           fault->held_ns - gap->begin_ns >= NS_PER_SECOND;
+}
+
+/* The fault that is held until a failover need not be the one that stopped the writes. */
+bool failover_until_undo(const struct failover *f, const struct gap *gap)
+{
+    const struct injected *cause = incidents_fault_of(f->record, f->faults, gap);
+
+    EACH (item, f->incidents)
+        if (item->failover && item->gap.begin_ns < gap->end_ns && item->gap.end_ns > gap->begin_ns)
+            return false;
+    EACH (fault, *f->faults)
+        if (waited_for_undo(fault, gap) && (step_ends(f->record, fault->step)->awaits_failover ||
+                                            (fault == cause && !stalls_touch(&f->stalls, gap))))
+            return true;
+    return false;
 }
 
 static bool outlasted_stress(const struct failover *f, const struct incident *incident)
@@ -207,6 +233,9 @@ static void judge_bound(struct failover *f, const struct incident *incident)
     note_excess(f, &incident->gap, range, f->max_ns);
     if (over && incident == f->longest && value_ns == failover_length_ns(incident))
         reasons_add(&f->wrong, "the outage exceeds the limit%s", cause_text(f, incident));
+    else if (over && failover_until_undo(f, &incident->gap))
+        reasons_add(&f->wrong, "an outage of %s exceeds the limit%s",
+                    words_more_than(f->arena, in_ms(value_ns)), cause_text(f, incident));
     else if (over)
         reasons_add(&f->wrong, "%.3f s \u00b1 %.3f s exceeds the limit%s", in_ms(value_ns) / 1000,
                     interval_error(range, (double) value_ns) / NS_PER_SECOND,
@@ -296,12 +325,9 @@ static const char *connections_name(const struct failover *f)
 
 static const char *connections_text(const struct failover *f, const struct connection_gap *item)
 {
-    return arena_printf(
-        f->arena,
-        "%s were unavailable for %s%.3f s \u00b1 %.3f s (established sessions for %.3f s)",
-        connections_name(f), item->gap.open ? "at least " : "",
-        in_ms(item->gap.end_ns - item->gap.begin_ns) / 1000, in_ms(item->gap.resolution_ns) / 1000,
-        in_ms(item->established_ns) / 1000);
+    return arena_printf(f->arena, "%s were unavailable for %s (established sessions for %.3f s)",
+                        connections_name(f), failover_length_text(f, &item->gap),
+                        in_ms(item->established_ns) / 1000);
 }
 
 /* Returns whether it is within the limit. */

@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* Where the time of a failover went, and the window that the HA driver predicted for it. */
+/*
+ * A failover in the terms of the window that the HA driver predicts. The times are those of the
+ * outage's division (phases.c). The manager's events only split the time in which it was awaited;
+ * without samples, they are all that is known.
+ */
 #include <stdcountof.h>
 #include <string.h>
 #include <sys/param.h>
@@ -20,7 +24,7 @@ static const struct {
               {EVENT_ha_expire, "expire", 5000},   {EVENT_ha_elect, "elect", 5000},
               {EVENT_ha_promote, "promote", 5000}, {EVENT_ha_sync, "sync", 1000},
               {EVENT_ha_route, "route", 5000}};
-enum { DETECT = 0, EXPIRE = 2, PROMOTE = 4, SYNC, ROUTE };
+enum : size_t { DETECT = 0, EXPIRE = 2, ELECT, PROMOTE, SYNC, ROUTE, RECONNECT };
 enum { PHASES = countof(phases) };
 
 /*
@@ -46,36 +50,10 @@ static int64_t find_event(const struct record *record, enum event_kind kind, int
     return found_ns;
 }
 
-static int64_t standby_wait_ns(const struct outage_phases *spent, int64_t from_ns, int64_t to_ns)
-{
-    int64_t ns = 0;
-
-    EACH (span, spent->spans)
-        if (span->phase == OUTAGE_STANDBY)
-            ns += MAX(MIN(span->to_ns, to_ns) - MAX(span->from_ns, from_ns), 0);
-    return ns;
-}
-
-/* What the samples show as a wait for a synchronous standby is neither `route` nor `reconnect`. */
-static void extend_sync(const struct outage_phases *spent, int64_t back_ns, int64_t ends_ns[PHASES])
-{
-    int64_t from_ns = MAX(ends_ns[PROMOTE], ends_ns[SYNC]);
-    int64_t ns = spent != NULL && from_ns != 0 ? standby_wait_ns(spent, from_ns, back_ns) : 0;
-
-    if (ns == 0)
-        return;
-    ends_ns[SYNC] = from_ns + ns;
-    if (ends_ns[ROUTE] != 0)
-        ends_ns[ROUTE] += standby_wait_ns(spent, ends_ns[ROUTE], back_ns);
-}
-
 /* Events are seen late, never early: a phase had ended by the time that a later one was seen to. */
-void failover_set_phases(const struct failover *f, struct availability *figures)
+static void find_ends(const struct failover *f, int64_t back_ns, int64_t ends_ns[PHASES])
 {
-    struct phase_figure *items = arena_array(f->arena, PHASES + 1, sizeof *items);
-    size_t count = 0;
-    int64_t from_ns = f->failover->onset_ns, back_ns = from_ns + f->failover->time_ns;
-    int64_t ends_ns[PHASES], last_ns = from_ns, next_ns = back_ns;
+    int64_t from_ns = f->failover->onset_ns, last_ns = from_ns, next_ns = back_ns;
 
     for (size_t i = 0; i < PHASES; i++) {
         ends_ns[i] = find_event(f->record, phases[i].event, from_ns, last_ns,
@@ -86,19 +64,66 @@ void failover_set_phases(const struct failover *f, struct availability *figures)
         ends_ns[DETECT] = 0;
     for (size_t i = PHASES; i-- > 0;)
         if (ends_ns[i] != 0)
-            next_ns = ends_ns[i] = ends_ns[i] < next_ns ? ends_ns[i] : next_ns;
-    extend_sync(f->failover->phases, back_ns, ends_ns);
-    last_ns = from_ns;
-    for (size_t i = 0; i < PHASES; i++) {
-        if (ends_ns[i] == 0)
-            continue;
-        items[count++] = (struct phase_figure){phases[i].name, ends_ns[i] - last_ns};
-        last_ns = ends_ns[i];
+            next_ns = ends_ns[i] = MIN(ends_ns[i], next_ns);
+}
+
+/* Gives a period to the phases up to `last` by their events, and what remains to `rest`. */
+static void share(struct period period, const int64_t ends_ns[PHASES], size_t last, size_t rest,
+                  int64_t ns[PHASES + 1])
+{
+    for (size_t i = 0; i <= last; i++) {
+        int64_t until_ns = MIN(ends_ns[i], period.until_ns);
+
+        ns[i] += MAX(until_ns - period.from_ns, 0);
+        period.from_ns = MAX(period.from_ns, until_ns);
     }
-    if (count > 0)
-        items[count++] = (struct phase_figure){"reconnect", back_ns - last_ns};
-    figures->phases.count = count;
-    figures->phases.items = items;
+    ns[rest] += MAX(period.until_ns - period.from_ns, 0);
+}
+
+/* The time before the outage is the manager's: the former primary still answered. */
+static void take_division(const struct outage_phases *division, struct period whole,
+                          const int64_t ends_ns[PHASES], int64_t ns[PHASES + 1])
+{
+    static const size_t names[OUTAGE_PHASES] = {
+        [OUTAGE_UNATTRIBUTED] = RECONNECT, [OUTAGE_MANAGER] = ELECT,      [OUTAGE_DCS] = ELECT,
+        [OUTAGE_CUT_OFF] = ELECT,          [OUTAGE_RESTART] = PROMOTE,    [OUTAGE_REDO] = PROMOTE,
+        [OUTAGE_FILE_SYNC] = PROMOTE,      [OUTAGE_CHECKPOINT] = PROMOTE, [OUTAGE_STANDBY] = SYNC,
+        [OUTAGE_PROMOTION] = PROMOTE,      [OUTAGE_ROUTING] = ROUTE};
+    int64_t from_ns = MAX(whole.from_ns, MIN(division->spans.items[0].from_ns, whole.until_ns));
+    bool promoted = false;
+
+    share((struct period){whole.from_ns, from_ns}, ends_ns, ELECT, ELECT, ns);
+    EACH (span, division->spans) {
+        const struct period part = {from_ns, MAX(from_ns, MIN(span->to_ns, whole.until_ns))};
+        size_t name = names[span->phase];
+
+        if (name == ELECT || (name == RECONNECT && !promoted))
+            share(part, ends_ns, ELECT, name, ns);
+        else
+            ns[name] += part.until_ns - part.from_ns;
+        promoted |= name != ELECT && name != RECONNECT && part.until_ns > ends_ns[ELECT];
+        from_ns = part.until_ns;
+    }
+    ns[RECONNECT] += whole.until_ns - from_ns;
+}
+
+void failover_set_phases(const struct failover *f, struct availability *figures)
+{
+    const struct outage_phases *division = f->failover->phases;
+    const struct period whole = {f->failover->onset_ns,
+                                 f->failover->onset_ns + f->failover->time_ns};
+    int64_t ends_ns[PHASES], ns[PHASES + 1] = {0};
+
+    find_ends(f, whole.until_ns, ends_ns);
+    if (division != NULL && division->sampled)
+        take_division(division, whole, ends_ns, ns);
+    else
+        share(whole, ends_ns, ROUTE, RECONNECT, ns);
+    for (size_t i = 0; i < PHASES; i++)
+        if (ends_ns[i] != 0 || ns[i] > 0)
+            LIST_ADD(f->arena, figures->phases, phases[i].name, ns[i]);
+    if (figures->phases.count > 0)
+        LIST_ADD(f->arena, figures->phases, "reconnect", ns[RECONNECT]);
 }
 
 /* --- prediction ------------------------------------------------------------------------------- */

@@ -175,8 +175,6 @@ void failover_describe_repeats(struct failover *f)
     struct availability *figures = &f->result->figures->availability;
     const char *demotions = demotions_text(f);
 
-    EACH (item, f->incidents)
-        figures->total_ns += failover_is_outage(f, item) ? failover_length_ns(item) : 0;
     check_detail(f->result, "without_writes_ms", ms_json(figures->total_ns));
     figures->flapping = measure_flapping(f, demotions);
     if (figures->flapping != NULL && (figures->flapping->exceeds_promise || demotions != NULL))

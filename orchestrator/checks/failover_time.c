@@ -9,8 +9,9 @@
  * uncertainty of its two ends (outage_edges.c). It ended between the last failed attempt and the
  * start of the first successful write; that interval is the error of its end.
  *
- * A gap is called an outage if writes never resumed. Otherwise it must exceed three probe intervals
- * without the stalls, and reach `blind-after` or contain a failed attempt or a new timeline.
+ * A gap is called an outage if writes never resumed, or if it has a failover. Otherwise it must
+ * exceed three probe intervals without the stalls, and reach `blind-after` or contain a failed
+ * attempt or a new timeline.
  *
  * A failover counts from the onset of the last fault that began between the previous failover and
  * the end of writes; a step that expects a failover takes precedence. A fault that builds up, such
@@ -22,6 +23,7 @@
 #include "lib/base/clock.h"
 #include "lib/base/units.h"
 #include "orchestrator/analysis/outage/first_attempts.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/checks/failover.h"
 
 /* --- what is asked ---------------------------------------------------------------------------- */
@@ -126,7 +128,7 @@ bool failover_is_outage(const struct failover *f, const struct incident *inciden
 {
     const struct gap *gap = &incident->gap;
 
-    if (f->history->by_server && incident->failover) /* `watch` probes rarely */
+    if (incident->failover) /* every session had to connect again, however short the gap */
         return true;
     if (!gap->open && failover_unexplained_ns(incident) <= 3 * f->outage->spacing_ns)
         return false;
@@ -310,6 +312,16 @@ static const char *restart_text(const struct failover *f)
     return "";
 }
 
+const char *failover_length_text(const struct failover *f, const struct gap *gap)
+{
+    double ms = in_ms(gap->end_ns - gap->begin_ns);
+
+    if (failover_until_undo(f, gap))
+        return words_until_undo(f->arena, ms);
+    return arena_printf(f->arena, "%s%.3f s \u00b1 %.3f s", gap->open ? "at least " : "", ms / 1000,
+                        in_ms(gap->resolution_ns) / 1000);
+}
+
 static const char *outage_text(const struct failover *f)
 {
     const struct gap *gap = failover_headline(f);
@@ -320,12 +332,11 @@ static const char *outage_text(const struct failover *f)
                             gap->stalled_ns > 0 ? ", while the load stalled" : "");
     if (!f->interrupted)
         return arena_printf(f->arena, "longest gap between commits %.1f ms", gap_ms);
-    const char *text =
-        arena_printf(f->arena, "write outage %s%.3f s \u00b1 %.3f s", gap->open ? "at least " : "",
-                     gap_ms / 1000, in_ms(gap->resolution_ns) / 1000);
     if (f->longest_connections == NULL)
-        return text;
-    return arena_printf(f->arena, "%s for new connections, %.3f s for established sessions", text,
+        return arena_printf(f->arena, "write outage %s", failover_length_text(f, gap));
+    return arena_printf(f->arena,
+                        "write outage %s%s for new connections, %.3f s for established sessions",
+                        failover_length_text(f, gap), failover_until_undo(f, gap) ? "," : "",
                         in_ms(failover_length_ns(f->longest)) / 1000);
 }
 

@@ -15,6 +15,7 @@ struct outage_span {
     bool open; /* writes had not returned by end_ns */
     int64_t resolution_ns;
     const struct outage_phases *phases; /* or NULL */
+    bool until_undo;                    /* only Ordeal's undo of a fault ended it */
 };
 
 struct phase_figure {
@@ -27,11 +28,13 @@ struct availability {
     bool measured;
     bool interrupted; /* false: outage_ns is only the longest gap between acknowledgements */
     bool open;        /* writes had not returned when the load ended */
+    bool until_undo;  /* only Ordeal's undo of a fault ended the longest outage */
     int64_t outage_ns, resolution_ns;
     bool of_new_connections;   /* outage_ns is theirs, and longer than established_ns */
     bool only_new_connections; /* established sessions waited for less than a second */
     int64_t established_ns;
-    int64_t total_ns;                        /* of all outages of established sessions */
+    const struct outage_phases *time_spent;  /* in that time, or NULL */
+    int64_t count, total_ns;                 /* of all outages of established sessions */
     const struct flapping_figures *flapping; /* or NULL */
     int64_t dropped;                   /* writes of the workload that were too late to be started */
     struct opt_int new_connections_ns; /* when it is longer, but not held against the limit */
@@ -112,6 +115,7 @@ struct promise_figure {
     enum promise_outcome outcome;
     struct opt_real value; /* in ms, lost commits or logins a second */
     double resolution;
+    bool until_undo; /* the value is the length of such an outage */
 };
 
 struct figures {

@@ -2,11 +2,13 @@
 #include "orchestrator/profile/part.h"
 
 #include <stdcountof.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
 #include "lib/data/json.h"
 #include "orchestrator/base/directories.h"
 #include "orchestrator/base/exit_code.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/profile/small_timeline.h"
 #include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/conditions_report.h"
@@ -84,12 +86,10 @@ static void take_faults(struct arena *arena, struct part *part, const struct res
 
 static void take_phases(struct part *part, const struct availability *writes)
 {
-    for (size_t i = 0; i < OUTAGE_PHASES; i++) {
-        part->phases[i] = figure_of(writes->measured && !writes->interrupted, 0);
-        EACH (span, writes->outages)
-            if (span->phases != NULL && span->end_ns - span->begin_ns == writes->established_ns)
-                part->phases[i] = figure_of(true, span->phases->ns[i]);
-    }
+    for (size_t i = 0; i < OUTAGE_PHASES; i++)
+        part->phases[i] = writes->time_spent != NULL
+                              ? figure_of(true, writes->time_spent->ns[i])
+                              : figure_of(writes->measured && !writes->interrupted, 0);
 }
 
 /* Nothing is evaluated in a run that was refused. */
@@ -159,6 +159,20 @@ static void take_cluster(struct arena *arena, struct part *part, const struct re
                                                                versions->archiver_version);
 }
 
+/* What the length of the longest outage does not show. */
+static struct texts outage_outcomes(struct arena *arena, const struct availability *writes)
+{
+    struct texts lines = {0};
+
+    if (writes->until_undo)
+        LIST_ADD(
+            arena, lines,
+            arena_printf(arena, "Outage: %s.", words_until_undo(arena, in_ms(writes->outage_ns))));
+    if (outages_add_up(writes))
+        LIST_ADD(arena, lines, outages_total_text(arena, writes->count, in_ms(writes->total_ns)));
+    return lines;
+}
+
 static void take_context(struct arena *arena, struct part *part, const struct result *result)
 {
     const struct event_ha_prediction *window = result->figures.availability.prediction;
@@ -172,7 +186,7 @@ static void take_context(struct arena *arena, struct part *part, const struct re
     part->warnings = (struct texts){result->warnings.count, warnings};
     EACH (warning, result->warnings)
         *warnings++ = arena_strdup(arena, *warning);
-    part->outcomes = (struct texts){0};
+    part->outcomes = outage_outcomes(arena, &result->figures.availability);
     EACH (stress, result->stresses)
         LIST_ADD(arena, part->outcomes, arena_strdup(arena, stress->text));
     const struct texts alerts = alert_lines(arena, result);
@@ -200,9 +214,12 @@ void part_take(struct arena *arena, struct part *part, const struct result *resu
     part->reason = arena_strdup(arena, result->reason);
     part->outage = figure_of(writes->measured, writes->outage_ns);
     part->uninterrupted = !writes->interrupted;
+    part->without_writes_ms =
+        writes->interrupted ? in_ms(MAX(writes->total_ns, writes->outage_ns)) : 0;
+    part->certifying = result->run->certifying;
     part->failover = figure_of(writes->failover_ns.known, writes->failover_ns.value);
     part->failover_error = figure_of(writes->failover_ns.known, writes->failover_error_ns);
-    part->unended = writes->open;
+    part->unended = writes->open || writes->until_undo;
     part->resolution = figure_of(writes->measured, writes->resolution_ns);
     part->recovery = (struct figure){recovery.known, recovery.value};
     part->has_lost = result->figures.commits.verified;

@@ -48,10 +48,12 @@ struct part {
     int exit_code;
     bool interrupted; /* no further part is begun */
     double seconds;
+    double without_writes_ms;                   /* in all its outages */
+    bool certifying;                            /* its directory is in that of a certificate */
     struct figure outage, failover, resolution; /* resolution: of the outage and the failover */
     struct figure recovery;                     /* until every member was back */
     bool uninterrupted; /* no outage above the resolution: `outage` is the longest gap */
-    bool unended;       /* writes had not returned: `outage` is a lower bound */
+    bool unended;       /* writes had not returned by themselves: `outage` is a lower bound */
     struct figure failover_error;
     struct figure phases[OUTAGE_PHASES]; /* of the longest outage of established sessions */
     bool has_lost;
@@ -113,6 +115,8 @@ void part_take(struct arena *arena, struct part *part, const struct result *resu
 void part_skip(struct arena *arena, struct part *part, const char *reason, bool strict);
 /* "2.013 s" or "-" */
 const char *part_seconds(struct arena *arena, struct figure figure);
+/* For a table: the same of its longest outage, "none", or "> 52 s" for a lower bound. */
+const char *part_outage(struct arena *arena, const struct part *part);
 /* The conditions of the run with the longest outage; NULL if no run measured one. */
 const char *part_conditions(struct arena *arena, const struct part *parts, size_t count);
 struct server_limits part_limits(struct arena *arena, const struct part *parts, size_t count);

@@ -20,14 +20,21 @@ const char *part_seconds(struct arena *arena, struct figure figure)
                : "-";
 }
 
+const char *part_outage(struct arena *arena, const struct part *part)
+{
+    if (part->outage.known && part->uninterrupted)
+        return "none";
+    return part->unended ? arena_printf(arena, "> %lld s", (long long) (part->outage.ms / 1000))
+                         : part_seconds(arena, part->outage);
+}
+
 static void put_row(const struct part *part, struct buffer *text)
 {
     OWNED_ARENA struct arena *arena = arena_new();
 
     buffer_printf(
         text, "%-32s %-13s %8s %10s %8s %8s %5s %5.0f s\n",
-        terminal_plain(arena_strdup(arena, part->name)), part->verdict,
-        part->outage.known && part->uninterrupted ? "none" : part_seconds(arena, part->outage),
+        terminal_plain(arena_strdup(arena, part->name)), part->verdict, part_outage(arena, part),
         part->resolution.known ? arena_printf(arena, "%.1f ms", part->resolution.ms) : "-",
         part_seconds(arena, part->failover), part_seconds(arena, part->recovery),
         part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-", part->seconds);
@@ -81,8 +88,8 @@ const char *part_conditions(struct arena *arena, const struct part *parts, size_
             longest = &parts[i];
     if (longest == NULL || longest->conditions.at_fault == NULL)
         return NULL;
-    return arena_printf(arena, "%s in %s (%s), %s", part_seconds(arena, longest->outage),
-                        longest->name, longest->conditions.size, longest->conditions.at_fault);
+    return arena_printf(arena, "%s in %s (%s), %s", part_outage(arena, longest), longest->name,
+                        longest->conditions.size, longest->conditions.at_fault);
 }
 
 struct server_limits part_limits(struct arena *arena, const struct part *parts, size_t count)

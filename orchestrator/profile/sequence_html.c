@@ -29,7 +29,7 @@ static enum tone tone_of(const struct part *part)
 struct totals {
     size_t passed, skipped, verified;
     int64_t lost;
-    double seconds;
+    double seconds, without_writes_ms;
     const struct part *longest;    /* the one with the longest outage, or NULL */
     const struct part *first;      /* that was evaluated, or NULL */
     const char *quorum, *archiver; /* of the first run that tells, or NULL */
@@ -47,6 +47,7 @@ static struct totals totals_of(const struct sequence *sequence)
         totals.verified += part->has_lost;
         totals.lost += part->has_lost ? part->lost : 0;
         totals.seconds += part->seconds;
+        totals.without_writes_ms += part->without_writes_ms;
         totals.has_timeline |= part->timeline != NULL;
         totals.quorum = totals.quorum != NULL ? totals.quorum : part->quorum;
         totals.archiver = totals.archiver != NULL ? totals.archiver : part->archiver;
@@ -65,6 +66,8 @@ static void put_cluster(const struct sequence *sequence, const struct totals *to
     page_printf(out, "<p class=\"muted\">%s %s on cluster %s, started %s</p>\n",
                 sequence->repeats ? "Repeats of" : "Profile", sequence->name,
                 totals->first->cluster, totals->first->started);
+    if (totals->first->certifying)
+        html_certificate_link("..", out);
     buffer_puts(out, "<dl class=\"facts\" id=\"cluster\">\n");
     if (totals->first->nodes != NULL)
         page_fact(out, "database nodes", totals->first->nodes);
@@ -89,9 +92,12 @@ static void put_figures(const struct sequence *sequence, const struct totals *to
                 arena_printf(arena, "%zu skipped, %zu not run", totals->skipped,
                              sequence->wanted - sequence->count));
     if (totals->longest != NULL)
-        page_figure(out, TONE_NEUTRAL, "Longest write outage",
-                    part_seconds(arena, totals->longest->outage),
+        page_figure(out, TONE_NEUTRAL, "Longest write outage", part_outage(arena, totals->longest),
                     path_base(totals->longest->folder));
+    if (totals->longest != NULL)
+        page_figure(out, TONE_NEUTRAL, "Without writes",
+                    arena_printf(arena, "%.1f s", totals->without_writes_ms / 1000),
+                    "in all runs together");
     if (totals->verified > 0)
         page_figure(
             out, totals->lost > 0 ? TONE_FAIL : TONE_NEUTRAL, "Lost commits",
@@ -115,7 +121,7 @@ static void put_outage(struct arena *arena, const struct part *part, const struc
     page_printf(out,
                 "<td class=\"number\">%s<td class=\"wide\"><div class=\"meter\" "
                 "style=\"width:%.1f%%\"></div>",
-                part_seconds(arena, part->outage),
+                part_outage(arena, part),
                 100 * part->outage.ms / fmax(totals->longest->outage.ms, 1));
 }
 

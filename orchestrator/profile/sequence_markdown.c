@@ -26,13 +26,12 @@ static void put_run(struct arena *arena, const struct part *part, const char *re
                               : outcome == part->outcomes.items ? ". "
                                                                 : " ",
                               *outcome);
-    markdown_row(
-        out,
-        CELLS(path_base(part->folder), passed ? part->verdict : verdict_word(arena, part->verdict),
-              part->outage.known && part->uninterrupted ? "none"
-                                                        : part_seconds(arena, part->outage),
-              part_seconds(arena, part->failover), part_seconds(arena, part->recovery),
-              part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-", remark));
+    markdown_row(out,
+                 CELLS(path_base(part->folder),
+                       passed ? part->verdict : verdict_word(arena, part->verdict),
+                       part_outage(arena, part), part_seconds(arena, part->failover),
+                       part_seconds(arena, part->recovery),
+                       part->has_lost ? arena_printf(arena, "%" PRId64, part->lost) : "-", remark));
 }
 
 static void put_spread(const struct sequence *sequence, struct buffer *out)

@@ -3,7 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/reports/alerts_report.h"
 #include "orchestrator/reports/baseline_report.h"
 #include "orchestrator/reports/conditions_report.h"
@@ -66,7 +68,9 @@ const char *text_prediction(const struct text *text)
     const char *outcome = writes->prediction_missed ? "writes did not return within the window"
                                                     : "no return of writes to compare it with";
 
-    if (writes->predicted_measure_ns.known)
+    if (writes->until_undo)
+        outcome = words_until_undo(text->arena, in_ms(writes->outage_ns));
+    else if (writes->predicted_measure_ns.known)
         outcome = arena_printf(text->arena, "measured %s, %s the window",
                                text_seconds(text, writes->predicted_measure_ns.value),
                                writes->prediction_met ? "inside" : "outside");
@@ -138,10 +142,12 @@ static void put_check(const struct text *text, const struct result_check *slot)
     if (found->value == NULL)
         text_entry(text, "", "evidence: %s", evidence);
     else
-        text_entry(
-            text, "", "%s %s%s%s; evidence: %s", number_text(text, "measured ", found->value),
-            found->unit == NULL ? "" : found->unit, number_text(text, ", limit ", found->bound),
-            number_text(text, ", resolution ", found->resolution), evidence);
+        text_entry(text, "", "%s %s%s%s%s%s; evidence: %s",
+                   number_text(text, "measured ", found->value),
+                   found->unit == NULL ? "" : found->unit, found->qualifier == NULL ? "" : " ",
+                   found->qualifier == NULL ? "" : found->qualifier,
+                   number_text(text, ", limit ", found->bound),
+                   number_text(text, ", resolution ", found->resolution), evidence);
     struct texts unjudged = check_texts(text->arena, found->unjudged);
     EACH (one, unjudged)
         text_entry(text, "", "not evaluated: %s", *one);

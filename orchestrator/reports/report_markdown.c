@@ -41,7 +41,7 @@ static void put_check(const struct text *text, const struct result_check *slot,
 
     markdown_row(text->out, CELLS(slot->check->name,
                                   verdict == VERDICT_FAIL ? verdict_word(text->arena, name) : name,
-                                  figure_text(text->arena, check_number(found->value), found->unit),
+                                  check_value_text(text->arena, found),
                                   figure_text(text->arena, check_number(found->bound), found->unit),
                                   text_is_reason(text->result, slot) ? "see above" : found->text));
 }

@@ -323,9 +323,10 @@ static json_t *outages_json(const struct result *result)
     json_t *list = json_array();
 
     EACH (outage, result->figures.availability.outages)
-        json_array_append_new(list,
-                              json_pack("{s:o, s:o}", "from", time_json(result, outage->begin_ns),
-                                        "to", time_json(result, outage->end_ns)));
+        json_array_append_new(list, json_pack("{s:o, s:o, s:o*}", "from",
+                                              time_json(result, outage->begin_ns), "to",
+                                              time_json(result, outage->end_ns), "until_undo",
+                                              outage->until_undo ? json_true() : NULL));
     return list;
 }
 

@@ -118,6 +118,13 @@ const char *figure_text(struct arena *arena, struct opt_real number, const char 
                         unit == NULL ? "" : " ", unit == NULL ? "" : unit);
 }
 
+const char *check_value_text(struct arena *arena, const struct check_result *found)
+{
+    const char *value = figure_text(arena, check_number(found->value), found->unit);
+
+    return found->qualifier != NULL ? arena_printf(arena, "%s %s", value, found->qualifier) : value;
+}
+
 /* --- the verdict ------------------------------------------------------------------------------ */
 
 const char *verdict_word(struct arena *arena, const char *name)
@@ -281,6 +288,24 @@ void text_faults(const struct text *text, size_t most)
 
 enum { LISTED_OUTAGES = 8 };
 
+static const char *length_text(const struct text *text, int64_t ns, int64_t resolution_ns,
+                               bool until_undo)
+{
+    return until_undo ? words_until_undo(text->arena, in_ms(ns))
+                      : arena_printf(text->arena, "%s \u00b1 %s", text_seconds(text, ns),
+                                     text_seconds(text, resolution_ns));
+}
+
+bool outages_add_up(const struct availability *writes)
+{
+    return writes->count > 1 && writes->total_ns > writes->outage_ns;
+}
+
+const char *outages_total_text(struct arena *arena, int64_t count, double ms)
+{
+    return arena_printf(arena, "Without writes: %.1f s in %" PRId64 " outages.", ms / 1000, count);
+}
+
 /* With the time of day, since somebody else may have caused them. */
 static void put_each_outage(const struct text *text, const struct availability *writes)
 {
@@ -293,9 +318,11 @@ static void put_each_outage(const struct text *text, const struct availability *
         double at_s = result_ms(text->result, span->begin_ns).value / 1000;
 
         clock_wall_text((int64_t) ((start_s + at_s) * NS_PER_SECOND), wall);
-        text_entry(text, "outage", "writes unavailable for %s%s \u00b1 %s at %.1f s (%.8s UTC)",
-                   span->open ? "at least " : "", text_seconds(text, span->end_ns - span->begin_ns),
-                   text_seconds(text, span->resolution_ns), at_s, wall + sizeof "YYYY-MM-DD");
+        text_entry(
+            text, "outage", "writes unavailable for %s%s at %.1f s (%.8s UTC)",
+            span->open ? "at least " : "",
+            length_text(text, span->end_ns - span->begin_ns, span->resolution_ns, span->until_undo),
+            at_s, wall + sizeof "YYYY-MM-DD");
     }
 }
 
@@ -312,7 +339,8 @@ static size_t count_long_outages(const struct availability *writes)
 static void put_outage(const struct text *text, const struct availability *writes)
 {
     const struct text longer = text_for_cause(text);
-    const char *length = text_seconds(text, writes->outage_ns);
+    const char *length =
+        length_text(text, writes->outage_ns, writes->resolution_ns, writes->until_undo);
 
     if (writes->response != NULL)
         text_entry(text, "response", "%s", writes->response);
@@ -329,21 +357,18 @@ static void put_outage(const struct text *text, const struct availability *write
         put_each_outage(text, writes);
     else if (writes->open)
         text_entry(text, "outage", "writes unavailable for at least %s, until the load ended",
-                   length);
+                   text_seconds(text, writes->outage_ns));
     else if (writes->only_new_connections)
-        text_entry(text, "outage",
-                   "only new connections waited, for %s \u00b1 %s; established ones for %s", length,
-                   text_seconds(text, writes->resolution_ns),
-                   text_seconds(text, writes->established_ns));
+        text_entry(text, "outage", "only new connections waited, for %s; established ones for %s",
+                   length, text_seconds(text, writes->established_ns));
     else
-        text_entry(text, "outage", "writes unavailable for %s \u00b1 %s%s%s", length,
-                   text_seconds(text, writes->resolution_ns),
+        text_entry(text, "outage", "writes unavailable for %s%s%s", length,
                    writes->of_new_connections ? "; on established connections " : "",
                    writes->of_new_connections ? text_seconds(text, writes->established_ns) : "");
-    if (writes->flapping != NULL
-            ? writes->total_ns / NS_PER_MS > writes->flapping->without_writes_ms
-            : count_long_outages(writes) > 1 && !writes->of_new_connections)
-        text_entry(text, "in total", "%s without writes", text_seconds(text, writes->total_ns));
+    if (outages_add_up(writes) &&
+        (writes->flapping == NULL || writes->count > writes->flapping->outages))
+        text_entry(text, "in total", "%s without writes, in %" PRId64 " outages",
+                   text_seconds(text, writes->total_ns), writes->count);
     if (writes->failover_ns.known && text->result->run->topology.connection == NULL)
         text_entry(text, "failover",
                    "%s \u00b1 %s from the fault to the first write on the new primary",

@@ -40,6 +40,12 @@ void text_stresses(const struct text *text);
 /* The cluster's name and software; and as entries, with its archiver. */
 const char *cluster_text(struct arena *arena, const struct result *result);
 void text_versions(const struct text *text);
+/* The value of a check as figure_text() gives it, with its qualifier. */
+const char *check_value_text(struct arena *arena, const struct check_result *found);
+/* Is the total more than the longest outage? That may be one of new connections, which it omits. */
+bool outages_add_up(const struct availability *writes);
+/* "Without writes: 4.5 s in 10 outages." */
+const char *outages_total_text(struct arena *arena, int64_t count, double ms);
 /* What the full report says of writes besides text_figures(), without phases and prediction. */
 void text_availability(const struct text *text);
 /* The predicted window, and whether writes returned within it. */

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/result/result_parts.h"
 
 enum { AFTERMATH_MS = 60000 }; /* unless the run has recorded its failover limit */
@@ -125,6 +126,7 @@ static void find_recovery(const struct result *result, struct window window,
         response->recovery = last.open ? RECOVERY_PENDING : RECOVERY_MEASURED;
     }
     response->recover_ns = (struct opt_int){last.end_ns - window.from_ns, !last.open};
+    response->until_undo = last.until_undo;
 }
 
 static struct gameday_response response_to(const struct result *result,
@@ -200,6 +202,8 @@ const char *gameday_recover_text(struct arena *arena, const struct gameday_respo
                                         [RECOVERY_NO_OUTAGE] = "no outage",
                                         [RECOVERY_PENDING] = "not recovered"};
 
+    if (response->until_undo)
+        return words_until_undo(arena, in_ms(response->recover_ns.value));
     if (response->recovery == RECOVERY_MEASURED)
         return seconds_text(arena, response->recover_ns.value);
     return words[response->recovery];

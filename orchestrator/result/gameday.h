@@ -36,6 +36,7 @@ struct gameday_response {
     const struct alert_response *alert;   /* NULL without Prometheus */
     enum gameday_recovery recovery;
     struct opt_int recover_ns; /* until writes were available again; 0 without an outage */
+    bool until_undo;           /* they were only after Ordeal's undo */
     struct opt_int healthy_ns; /* until every member had recovered, if no go came in between */
 };
 

@@ -295,12 +295,16 @@ enum status result_so_far(struct arena *arena, const char *folder, struct result
     struct record *record = NULL;
 
     TRY(record_load_journal(arena, folder, &record, err));
-    struct result *result = *ret_result = result_of(record);
+    struct result *result = *ret_result = result_of(record), *final = NULL;
     list_omissions(result);
     result_list_events(result);
     result_fill_so_far(result);
     result->alerts = alerts_find(record, &result->faults, true);
     result_find_gameday(result);
+    if (!record->complete)
+        return STATUS_OK;
+    TRY(result_evaluate(arena, folder, &final, err));
+    result_take_final(result, final);
     return STATUS_OK;
 }
 

@@ -69,6 +69,26 @@ struct result_ending {
     const char *failure;
 };
 
+/* What a room needs to follow a game day. */
+struct result_live {
+    bool provisional;         /* the outages come from the journal, and not from the ledgers */
+    struct opt_int outage_ns; /* for so long writes have been unavailable now */
+    struct {
+        size_t count;
+        const struct live_step {
+            const char *name, *action, *time;
+        } *items;
+    } steps; /* that are under way */
+    struct {
+        size_t count;
+        const struct live_member {
+            const char *node, *state;
+            enum member_role role;
+            bool healthy;
+        } *items;
+    } members;
+};
+
 struct result {
     struct arena *arena;
     const char *folder;
@@ -79,9 +99,11 @@ struct result {
     /*
      * A game day in progress, for its live page: there is no verdict yet, no check and no audit,
      * and `reason` says what is going on. Faults, events, primaries, series, the outages of
-     * `figures` and `gameday` hold what is known so far; an active fault has no undone_ns.
+     * `figures` and `gameday` hold what is known so far; an active fault has no undone_ns. During
+     * the closing notes, they are those of the final report.
      */
     bool running;
+    struct result_live live;
 
     enum run_verdict verdict;
     int exit_code;

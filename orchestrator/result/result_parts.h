@@ -25,6 +25,9 @@ const char *result_operator_excuse(const struct result *result, const struct res
 int64_t result_aftermath_ns(const struct result *result);
 /* After the events: what a running game day has in place of checks and ledgers. */
 void result_fill_so_far(struct result *result);
+/* Replaces the provisional figures, and still gives no verdict. */
+void result_take_final(struct result *result, const struct result *final);
+const char *result_member_text(struct arena *arena, const struct event_member *member);
 /* Adds a text, unless the list has it already. */
 void texts_add(struct arena *arena, struct texts *texts, const char *format, ...) PRINTF_LIKE(3, 4);
 

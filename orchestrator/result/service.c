@@ -25,7 +25,7 @@ static struct answer not_judged(struct arena *arena, const char *why)
 }
 
 static struct answer answer_of(struct arena *arena, const struct service_return *found,
-                               struct poor_time time, const char *last_value)
+                               struct poor_time time, const char *last_value, bool met_at_end)
 {
     const char *seconds = arena_printf(arena, "%.1f s", in_ms(time.ns) / 1000);
 
@@ -37,9 +37,10 @@ static struct answer answer_of(struct arena *arena, const struct service_return 
                                      ? "the client host was busy"
                                      : "the run ended too soon");
     return (struct answer){
-        .cell = arena_printf(arena, "no: %s", last_value),
-        .text = arena_printf(arena, "not back after %.0f s (%s at the end)",
-                             in_ms(found->last.until_ns - found->last.from_ns) / 1000, last_value)};
+        .cell = arena_printf(arena, "no: %s", met_at_end ? "unsteady" : last_value),
+        .text = arena_printf(arena, "not back after %.0f s (%s at the end%s)",
+                             in_ms(found->last.until_ns - found->last.from_ns) / 1000, last_value,
+                             met_at_end ? SERVICE_UNSTEADY : "")};
 }
 
 /* The stated load must have its rate too. */
@@ -51,11 +52,11 @@ static struct answer rate_of(struct arena *arena, const struct service_return *f
         arena_printf(arena, "%.0f%%", 100 * found->end.rate.value / found->usual_rate);
 
     if (time.state != SERVICE_BACK)
-        return answer_of(arena, found, time, value);
+        return answer_of(arena, found, time, value, found->end.rate.value >= found->limits.rate);
     if (load->shortfall != NULL)
         time.state = SERVICE_NOT_BACK;
     time.ns = MAX(time.ns, load->ms * NS_PER_MS);
-    struct answer answer = answer_of(arena, found, time, load->shortfall);
+    struct answer answer = answer_of(arena, found, time, load->shortfall, false);
     if (load->shortfall != NULL)
         answer.cell = "no: the load";
     return answer;
@@ -80,11 +81,14 @@ static const struct service_figures *figures_of(struct arena *arena,
         return service;
     }
     const struct answer rate = rate_of(arena, found, load);
-    const struct answer p99 =
-        answer_of(arena, found, found->p99,
-                  found->end.count < SERVICE_LEAST
-                      ? "few writes"
-                      : arena_printf(arena, "%.0f ms", found->end.p99_ns.value / NS_PER_MS));
+    bool few = found->end.count < SERVICE_LEAST;
+    double p99_ms = found->end.p99_ns.value / NS_PER_MS;
+    const struct answer p99 = answer_of(
+        arena, found, found->p99, few ? "few writes" : arena_printf(arena, "%.0f ms", p99_ms),
+        !few && found->end.p99_ns.value <= (double) found->limits.p99_ns);
+    service->last_rate_percent =
+        (struct opt_real){100 * found->end.rate.value / found->usual_rate, true};
+    service->last_p99_ms = (struct opt_real){p99_ms, !few};
     service->rate_ms = rate.ms;
     service->p99_ms = p99.ms;
     service->normal_ms = (struct opt_int){MAX(rate.ms.value, found->both.ns / NS_PER_MS),

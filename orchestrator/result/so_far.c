@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The result of a game day that is still running. Ledgers and samples are on the nodes until the
- * end, so series and outages come from the journal's load.status events, once a second.
+ * end, so series and outages come from the journal's load.status events, once a second. They are
+ * provisional until then.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/base/clock.h"
+#include "orchestrator/analysis/expectations.h"
+#include "orchestrator/record/end_condition.h"
 #include "orchestrator/result/result_parts.h"
 
 enum { OUTAGE_MS = 1000, STATUS_GAP_MS = 3000, MIB = 1024 * 1024 };
@@ -100,8 +104,10 @@ static void find_outages(struct result *result)
         int64_t at_ns = client_ns(result, &status->head);
         int64_t last_ack_ns = at_ns - status->silent_ms * NS_PER_MS;
         bool silent = status->silent_ms >= OUTAGE_MS;
-        struct outage_span span = {open ? spans.items[--spans.count].begin_ns : last_ack_ns,
-                                   silent ? at_ns : last_ack_ns, silent, 0, NULL};
+        struct outage_span span = {.begin_ns =
+                                       open ? spans.items[--spans.count].begin_ns : last_ack_ns,
+                                   .end_ns = silent ? at_ns : last_ack_ns,
+                                   .open = silent};
 
         if (open || silent)
             ROOM_APPEND(spans, result->arena, span);
@@ -109,6 +115,9 @@ static void find_outages(struct result *result)
     }
     writes->outages.count = spans.count;
     writes->outages.items = spans.items;
+    if (open && RECORD_LAST(result->analysis->record, load_end) == NULL)
+        result->live.outage_ns =
+            (struct opt_int){now_ns(result) - spans.items[spans.count - 1].begin_ns, true};
 }
 
 /* --- primaries -------------------------------------------------------------------------------- */
@@ -148,6 +157,62 @@ static void find_primaries(struct result *result)
 
 /* --- what is going on ------------------------------------------------------------------------- */
 
+static void list_members(struct result *result)
+{
+    EACH (node, result->run->topology.nodes) {
+        const struct event_member *last = NULL;
+
+        RECORD_EACH (result->analysis->record, member, member)
+            last = strcmp(member->node, node->name) == 0 ? member : last;
+        if (last != NULL)
+            LIST_ADD(result->arena, result->live.members, .node = node->name, .role = last->role,
+                     .state = last->role == MEMBER_UNKNOWN
+                                  ? "does not answer"
+                                  : result_member_text(result->arena, last),
+                     .healthy = last->symptom == NULL &&
+                                (last->role == MEMBER_PRIMARY || last->streaming));
+    }
+}
+
+/* A fault that is held counts from its injection. */
+static const char *time_text(const struct result *result, const struct event_step_start *start)
+{
+    const struct run_step *step = step_named(result->analysis->record, start->step);
+    const struct end_condition *end = end_condition_of(step);
+    int64_t from_ns = client_ns(result, &start->head);
+
+    if (step == NULL || !(step->for_ms.known || step->pause.known))
+        return "under way";
+    EACH (fault, result->faults)
+        if (strcmp(fault->step, start->step) == 0 && fault->placed && !end->repeats)
+            from_ns = fault->f1_ns;
+    int64_t ms = (step->for_ms.known ? step->for_ms : step->pause).value -
+                 (now_ns(result) - from_ns) / NS_PER_MS;
+    long long seconds = (MAX(ms, 0) + 999) / 1000;
+    return arena_printf(result->arena, "%s%lld:%02lld left", end->is_open_ended ? "at most " : "",
+                        seconds / 60, seconds % 60);
+}
+
+static void list_steps(struct result *result)
+{
+    const struct record *record = result->analysis->record;
+    const struct event_phase *phase = RECORD_LAST(record, phase);
+
+    RECORD_EACH (record, step_start, start) {
+        const char *action = start->fault;
+        bool ended = phase == NULL || phase->phase != PHASE_METHOD;
+
+        RECORD_EACH (record, step_end, end)
+            ended |= strcmp(end->step, start->step) == 0;
+        EACH (node, start->targets)
+            action = arena_printf(result->arena, "%s%s%s", action,
+                                  node == start->targets.items ? " on " : ", ", *node);
+        if (!ended)
+            LIST_ADD(result->arena, result->live.steps, start->step, action,
+                     time_text(result, start));
+    }
+}
+
 static const char *method_text(const struct result *result)
 {
     const char *text = NULL;
@@ -158,7 +223,7 @@ static const char *method_text(const struct result *result)
                                 text == NULL ? fault->fault
                                              : arena_printf(result->arena, ", %s", fault->fault),
                                 fault->node);
-    return text != NULL ? text : "The steps are running";
+    return text != NULL ? text : "No fault is being held";
 }
 
 static const char *activity_text(const struct result *result)
@@ -186,15 +251,28 @@ static const char *activity_text(const struct result *result)
 
 void result_fill_so_far(struct result *result)
 {
-    const struct availability *writes = &result->figures.availability;
-
-    result->running = true;
+    result->running = result->live.provisional = true;
     result->reason = activity_text(result);
+    list_members(result);
     if (!result->start_ns.known)
         return;
+    list_steps(result);
     chart(result);
     find_outages(result);
     find_primaries(result);
-    if (writes->outages.count > 0 && writes->outages.items[writes->outages.count - 1].open)
-        result->reason = arena_printf(result->arena, "Writes are unavailable. %s", result->reason);
+    if (result->live.outage_ns.known)
+        result->reason = arena_printf(result->arena, "Writes are unavailable, for %.0f s now. %s",
+                                      in_seconds(result->live.outage_ns.value), result->reason);
+}
+
+void result_take_final(struct result *result, const struct result *final)
+{
+    result->live.provisional = result->live.outage_ns.known = false;
+    result->reason = activity_text(result);
+    result->figures.availability = final->figures.availability;
+    result->figures.commits = final->figures.commits;
+    result->gameday = final->gameday;
+    result->alerts = final->alerts;
+    result->primaries = final->primaries;
+    result->series = final->series;
 }

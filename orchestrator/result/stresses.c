@@ -12,6 +12,7 @@
 #include "orchestrator/analysis/outage/service.h"
 #include "orchestrator/analysis/outage/stress_outcome.h"
 #include "orchestrator/analysis/outage/workload.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/result/result_parts.h"
 
 /* For a fault without a sentence of its own: the metrics by which servers are compared, or NULL. */
@@ -81,6 +82,10 @@ static const char *commits_text(const struct result *result, const struct inject
                     periods_within_ns(&outage->stalls, gap->begin_ns, gap->end_ns) >=
                 NS_PER_SECOND)
             longest_ns = MAX(longest_ns, gap->end_ns - gap->begin_ns);
+    if (result->figures.availability.until_undo &&
+        longest_ns == result->figures.availability.outage_ns)
+        return arena_printf(result->arena, "; commits stopped for %s",
+                            words_until_undo(result->arena, in_ms(longest_ns)));
     if (longest_ns > 0)
         return arena_printf(result->arena, "; commits stopped for %.1f s",
                             in_ms(longest_ns) / 1000);

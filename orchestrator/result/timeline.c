@@ -4,7 +4,7 @@
 
 #include "orchestrator/result/result_parts.h"
 
-static const char *member_text(struct arena *arena, const struct event_member *member)
+const char *result_member_text(struct arena *arena, const struct event_member *member)
 {
     if (member->role == MEMBER_DOWN && member->symptom != NULL)
         return member->symptom;
@@ -48,7 +48,7 @@ static const char *text_of(const struct result *result, const struct event *even
     case EVENT_switchover:
         return ((const struct event_switchover *) any)->effect.text;
     case EVENT_member:
-        return member_text(arena, any);
+        return result_member_text(arena, any);
     case EVENT_operator_decision:
         return decision_text(arena, any);
     case EVENT_alert:

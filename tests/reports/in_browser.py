@@ -6,7 +6,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-from selenium.webdriver import ActionChains
+from selenium.webdriver import ActionChains, Keys
 from selenium.webdriver.support.select import Select
 
 import long_run
@@ -55,6 +55,18 @@ def check_hover_and_zoom(browser, run):
     assert whole[0][0] < periods(browser)[0][0] < begin and end < periods(browser)[0][1] < whole[0][1]
     browser.one("#reset").click()
     assert periods(browser) == whole
+
+
+def check_keyboard(browser, run):
+    """A bar keeps the focus when Enter zooms to it, and the search finds a node and a source."""
+    browser.open(run / "report.html")
+    whole = periods(browser)
+    browser.one(".track.outage button").send_keys(Keys.ENTER)
+    assert periods(browser) != whole
+    assert browser.script("return document.activeElement.matches('.track.outage button')")
+    browser.one("#reset").click()
+    browser.one("#log-search").send_keys("n2 ordeal")
+    assert {name.text for name in browser.all(".line b")} == {"n2 Ordeal"}
 
 
 def check_print(browser, run):
@@ -152,7 +164,7 @@ def check_long_run(browser, run):
           f"{metrics['TaskDuration']:.2f} s of CPU")
     assert size < 5e6 and metrics["TaskDuration"] < 2  # other load changes CPU time least
     assert periods(browser)[0][1] >= 1800 and len(browser.all(".chart:not([hidden]) .key")) > 35
-    assert highest_ink(browser, "PostgreSQL memory") > 0.9 * long_run.SPIKE_MIB
+    assert highest_ink(browser, "Memory of PostgreSQL's cgroup, with page cache and faults") > 0.9 * long_run.SPIKE_MIB
     assert browser.one(".track.outage button").rect["width"] >= 3
     assert re.search(r"has \d+ of 450000 log lines", browser.text("#log-remark"))
 
@@ -160,6 +172,7 @@ def check_long_run(browser, run):
 with tempfile.TemporaryDirectory() as name, Browser() as chromium:
     work = Path(name)
     check_hover_and_zoom(chromium, unpack("pass", work / "repeats/01"))
+    check_keyboard(chromium, work / "repeats/01")
     check_print(chromium, work / "repeats/01")
     check_without_scripts(chromium, unpack("fail", work / "repeats/02"))
     unpack("aborted", work / "repeats/03")

@@ -28,9 +28,8 @@ CHANGED = {
     "*.new_connections.resolution_ms": ANY,
     "*.single-writer.resolution": ANY,  # two intervals of the probes
     "too-slow.reason": ANY,  # names the largest phase
-    # The wait for a synchronous standby has moved from these to `sync`.
-    "*.phases.route": ANY,
-    "*.phases.reconnect": ANY,
+    "*.details.phases.*": ANY,  # they have the times of `time_spent`
+    "*.failover.phases.*": ANY,
     # Its load workers were stopped, which is no outage.
     "stalled.checks.failover-time.verdict": "pass",
     "stalled.reason": ANY,

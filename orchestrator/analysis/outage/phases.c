@@ -39,7 +39,7 @@ struct division {
     struct analysis *analysis;
     const struct gap *gap;
     const char *node; /* the primary after the outage */
-    bool failover, restarted, restored, synchronous;
+    bool failover, restarted, restored, synchronous, sampled;
     int64_t elected_ns;    /* 0: not seen */
     struct texts settings; /* of that node: "name = value" */
     int64_t redo_from, redo_to;
@@ -172,6 +172,7 @@ static void mark_server(struct division *d)
         }
         d->restarted |= at.ns >= d->gap->begin_ns && phase != OPEN && phase != OUTAGE_STANDBY &&
                         phase != OUTAGE_UNATTRIBUTED;
+        d->sampled |= at.ns >= d->gap->begin_ns && phase != OUTAGE_UNATTRIBUTED;
         last = phase;
         last_ns = at.ns;
     }
@@ -340,6 +341,7 @@ static const struct outage_phases *add_up(const struct division *d)
         phases->ns[span.phase] += span.to_ns - span.from_ns;
         ROOM_APPEND(phases->spans, arena, span);
     }
+    phases->sampled = d->sampled;
     phases->redo_bytes = phases->ns[OUTAGE_REDO] > 0 ? d->redo_to - d->redo_from : 0;
     describe(d, phases);
     return phases;

@@ -30,6 +30,7 @@ struct outage_phases {
     ROOM_LIST(struct phase_span) spans; /* in order; they cover the outage */
     int64_t ns[OUTAGE_PHASES];
     int64_t redo_bytes; /* whole segments; 0: less than one, or unknown */
+    bool sampled;       /* the new primary's samples cover some of the outage */
     enum outage_phase largest;
     const char *settings;     /* of the largest: "name = value, ...", or NULL */
     const char *largest_text; /* "redo 49.6 s (1792 MiB at 36 MiB/s)" */

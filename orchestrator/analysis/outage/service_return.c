@@ -167,10 +167,13 @@ static const char *rate_text(struct analysis *analysis, const struct service_ret
     bool moved = first != NULL && last != NULL && strcmp(first, last) != 0;
 
     return arena_printf(
-        analysis->arena, "%.0f s after the %s, the %s%s committed %.0f of %.0f writes/s (%.0f%%)",
+        analysis->arena, "%.0f s after the %s, the %s%s committed %.0f of %.0f writes/s (%.0f%%)%s",
         in_ms(found->last.until_ns - found->last.from_ns) / 1000, moved ? "failover" : "fault",
         moved ? "new primary " : "primary", moved ? last : "", found->end.rate.value,
-        found->usual_rate, 100 * found->end.rate.value / found->usual_rate);
+        found->usual_rate, 100 * found->end.rate.value / found->usual_rate,
+        found->rate.state == SERVICE_NOT_BACK && found->end.rate.value >= found->limits.rate
+            ? SERVICE_UNSTEADY
+            : "");
 }
 
 const struct service_return *service_return_of(struct analysis *analysis)

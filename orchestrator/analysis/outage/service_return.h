@@ -6,6 +6,9 @@
 #include "orchestrator/analysis/analysis.h"
 #include "orchestrator/analysis/outage/poor_time.h"
 
+/* Follows a last value that meets the limit, although the service is not back. */
+#define SERVICE_UNSTEADY ", but not for 10 s without a break"
+
 /* By the promised limits, or else the baseline's. */
 struct service_return {
     const char *unknown; /* why nothing was measured, or NULL */

@@ -32,8 +32,8 @@ static void put_number(const struct text *text, const char *name, const json_t *
 
 static void put_values(const struct text *text, const struct check_result *found)
 {
-    buffer_puts(text->out, "<dl>");
-    put_number(text, "Value", found->value, found->unit);
+    page_printf(text->out, "<dl><div><dt>Value</dt><dd>%s</dd></div>",
+                check_number(found->value).known ? check_value_text(text->arena, found) : "none");
     put_number(text, "Limit", found->bound, found->unit);
     if (check_number(found->resolution).value > 0)
         put_number(text, "Resolution", found->resolution, found->unit);

@@ -2,6 +2,8 @@
 /* The few figures below the verdict. */
 #include <inttypes.h>
 
+#include "lib/base/clock.h"
+#include "orchestrator/base/words.h"
 #include "orchestrator/reports/conditions_report.h"
 #include "orchestrator/reports/html/sections.h"
 
@@ -23,6 +25,7 @@ static const char *error_text(const struct text *text, int64_t ns)
 static void put_outage(const struct text *text, const struct availability *writes)
 {
     const char *length = text_seconds(text, writes->outage_ns);
+    const char *name = writes->only_new_connections ? "Outage of new connections" : "Write outage";
     enum tone tone = tone_of(text, "failover-time");
 
     if (!writes->interrupted)
@@ -31,10 +34,19 @@ static void put_outage(const struct text *text, const struct availability *write
     else if (writes->open)
         page_figure(text->out, tone, "Write outage", arena_printf(text->arena, "\u2265 %s", length),
                     "writes had not returned");
+    else if (writes->until_undo)
+        page_figure(text->out, tone, name, words_more_than(text->arena, in_ms(writes->outage_ns)),
+                    "did not recover by itself");
     else
-        page_figure(text->out, tone,
-                    writes->only_new_connections ? "Outage of new connections" : "Write outage",
-                    length, error_text(text, writes->resolution_ns));
+        page_figure(text->out, tone, name, length, error_text(text, writes->resolution_ns));
+    if (outages_add_up(writes) || writes->flapping != NULL)
+        page_figure(text->out,
+                    writes->flapping != NULL && writes->flapping->exceeds_promise ? TONE_WARN
+                                                                                  : TONE_NEUTRAL,
+                    "Without writes",
+                    arena_printf(text->arena, "%.1f s", in_seconds(writes->total_ns)),
+                    arena_printf(text->arena, "in total, in %" PRId64 " outage%s", writes->count,
+                                 writes->count == 1 ? "" : "s"));
     if (writes->failover_ns.known)
         page_figure(text->out, TONE_NEUTRAL, "Failover",
                     text_seconds(text, writes->failover_ns.value),
@@ -70,7 +82,6 @@ static void put_recovery(const struct text *text)
     struct opt_real ms = check_number(passed ? slot->result.value : NULL);
     struct opt_int restore_ms = text->result->figures.restore.took_ms;
     const struct redundancy_figures *redundancy = text->result->figures.redundancy;
-    const struct flapping_figures *flapping = text->result->figures.availability.flapping;
 
     if (ms.known)
         page_figure(text->out, TONE_NEUTRAL, "Recovery",
@@ -79,11 +90,6 @@ static void put_recovery(const struct text *text)
         page_figure(text->out, TONE_NEUTRAL, "Redundancy back",
                     arena_printf(text->arena, "%.1f s", (double) redundancy->ms / 1000),
                     arena_printf(text->arena, "%s was rebuilt", redundancy->node));
-    if (flapping != NULL)
-        page_figure(
-            text->out, flapping->exceeds_promise ? TONE_WARN : TONE_NEUTRAL, "Without writes",
-            arena_printf(text->arena, "%.1f s", (double) flapping->without_writes_ms / 1000),
-            "in total, while the fault flapped");
     if (restore_ms.known)
         page_figure(text->out, tone_of(text, "restore"), "Restore",
                     arena_printf(text->arena, "%.1f s", (double) restore_ms.value / 1000),

@@ -23,6 +23,7 @@ class Lanes {
   /** @param {Period} period */
   draw(period) {
     this.width = this.element.clientWidth - GUTTER - MARGIN;
+    const focused = this.element.contains(document.activeElement) ? document.activeElement.id : null;
     this.element.replaceChildren();
     for (const [lane, title] of Object.entries(Lanes.TITLES)) {
       const spans = this.spans.filter((span) => span.lane === lane);
@@ -32,6 +33,7 @@ class Lanes {
     const axis = this.addTrack("scale", "");
     for (const tick of ticksOf(period, this.width))
       add(axis, "span", "", `${tick} s`).style.left = `${100 * fractionOf(period, tick)}%`;
+    byId(focused)?.focus({ preventScroll: true });
   }
 
   /** @param {string} name @param {string} title */
@@ -62,7 +64,7 @@ class Lanes {
   addSpan(track, span, period) {
     const [left, right] = [span.from, span.to].map((time) => clamp(fractionOf(period, time), 0, 1) * this.width);
     const length = (span.to - span.from).toFixed(3);
-    const label = span.lane === "outage" ? `${length} s` : span.label;
+    const label = span.label;
     const needed = label.length * Lanes.CHARACTER_WIDTH + 10;
     const button = add(track, "button", span.tone);
     const side = needed <= right - left || ["primary", "phase"].includes(span.lane) || this.crowded ? "inside"
@@ -70,7 +72,8 @@ class Lanes {
     add(button, "span", side, label).style.maxWidth =
       `${{ inside: right - left, before: left, after: this.width - right }[side]}px`;
     Object.assign(button.style, { left: `${left}px`, width: `${right - left}px` });
-    button.title = `${span.label}: at ${span.from.toFixed(3)} s, for ${length} s`;
+    button.id = `span-${this.spans.indexOf(span)}`;
+    button.title = `${span.lane === "outage" ? "writes unavailable" : label}: at ${span.from.toFixed(3)} s, for ${length} s`;
     button.onclick = () => this.onClick(span);
     return { button, left: left - (side === "before" ? needed : 0), right: right + (side === "after" ? needed : 0) };
   }

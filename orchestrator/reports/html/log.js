@@ -57,7 +57,8 @@ class Log {
     const words = byId("log-search").value.toLowerCase();
     const hidden = byId("log-repeats").checked || words ? 0 : Log.REPEATED;
     return this.entries.filter((entry) => entry.time >= this.period.from && entry.time <= this.period.to &&
-      !(entry.flags & hidden) && filter(entry) && entry.text.toLowerCase().includes(words));
+      !(entry.flags & hidden) && filter(entry) &&
+      `${entry.node} ${entry.source} ${entry.text}`.toLowerCase().includes(words));
   }
 
   /** Lists the entries of a period, and scrolls to a time. @param {Period} period @param {number} focus */

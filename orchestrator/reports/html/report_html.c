@@ -53,23 +53,42 @@ void html_left_out(const struct text *text, size_t shown, size_t count, const ch
                     shown, count, what);
 }
 
+void html_certificate_link(const char *directory, struct buffer *out)
+{
+    page_printf(out,
+                "<p class=\"muted screen-only\">Part of a <a id=\"certificate\" "
+                "href=\"%s/certificate.html\">certificate</a>.</p>\n",
+                directory);
+}
+
 /* --- the top ---------------------------------------------------------------------------------- */
 
-static const char *verdict_of(const struct text *text)
+struct headline {
+    enum tone tone;
+    const char *word;
+};
+
+/* A scenario that its profile skips has that word on every page. */
+static struct headline headline_of(const struct text *text)
 {
     const struct result *result = text->result;
 
-    return result->running ? "RUNNING"
-                           : verdict_word(text->arena, run_verdict_name(result->verdict));
+    if (result->running)
+        return result->live.outage_ns.known ? (struct headline){TONE_FAIL, "OUTAGE"}
+                                            : (struct headline){TONE_NEUTRAL, "RUNNING"};
+    if (result->ending.unsupported && result->run->skippable && result->ending.failure == NULL)
+        return (struct headline){TONE_NEUTRAL, "SKIPPED"};
+    return (struct headline){tone_of_exit_code(result->exit_code),
+                             verdict_word(text->arena, run_verdict_name(result->verdict))};
 }
 
 static void put_verdict(const struct text *text)
 {
     const struct result *result = text->result;
     const struct event_run_start *run = result->run;
+    const struct headline headline = headline_of(text);
 
-    page_verdict(text->out, result->running ? TONE_NEUTRAL : tone_of_exit_code(result->exit_code),
-                 verdict_of(text), run->scenario.title,
+    page_verdict(text->out, headline.tone, headline.word, run->scenario.title,
                  arena_printf(text->arena, "%s%s", result->reason,
                               result->verdict == RUN_REFUSED ? "; nothing was changed" : ""));
     EACH (stress, result->stresses)
@@ -77,6 +96,8 @@ static void put_verdict(const struct text *text)
     page_printf(text->out, "<p class=\"muted\">Scenario %s on cluster %s, started %s, %.0f s</p>\n",
                 run->scenario.name, run->topology.name, run->wall,
                 in_ms(result->duration_ns) / 1000);
+    if (run->certifying)
+        html_certificate_link("../..", text->out);
 }
 
 /* What the reader must know besides the reason. An empty list takes no room. */
@@ -151,6 +172,7 @@ static void put_limitations(const struct text *text)
 
 static void put_sections(const struct text *text)
 {
+    html_live(text);
     html_figures(text);
     html_gameday(text);
     html_timeline(text);
@@ -200,11 +222,11 @@ static void render(const struct result *result, bool color, struct buffer *out)
                                    result->running ? live_js : NULL,
                                    NULL};
     bool ran = result->verdict != RUN_REFUSED;
-    const struct page page = {
-        .title = arena_printf(arena, "%s: %s", verdict_of(&text), result->run->scenario.title),
-        .style = report_css,
-        .scripts = ran ? scripts : NULL,
-        .refresh_seconds = result->running ? REFRESH_SECONDS : 0};
+    const struct page page = {.title = arena_printf(arena, "%s: %s", headline_of(&text).word,
+                                                    result->run->scenario.title),
+                              .style = report_css,
+                              .scripts = ran ? scripts : NULL,
+                              .refresh_seconds = result->running ? REFRESH_SECONDS : 0};
 
     page_begin(out, &page);
     html_stale_warning(&text);

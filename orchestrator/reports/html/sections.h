@@ -13,6 +13,7 @@
 /* The most that a page lists, so that its size is bounded. */
 enum { HTML_MOST_FAULTS = 200, HTML_MOST_EVENTS = 1500, HTML_MOST_ITEMS = 50 };
 
+void html_live(const struct text *text); /* the steps and members of a running game day */
 void html_figures(const struct text *text);
 void html_alerts(const struct text *text);
 void html_gameday(const struct text *text);
@@ -27,6 +28,8 @@ void html_events(const struct text *text);
 /* Also for the page of a profile. `baseline` may be NULL. */
 void html_baseline(const struct baseline *baseline, struct buffer *out);
 void html_limits(struct server_limits limits, struct buffer *out);
+/* `directory` is that of the certificate, from that of the page. */
+void html_certificate_link(const char *directory, struct buffer *out);
 
 /* The data of the timeline's charts, for charts.js; the caller owns it. */
 json_t *html_charts(const struct text *text);

@@ -68,11 +68,14 @@ static void add_outages(const struct text *text, json_t *list)
 
         while (++i < count && items[i].begin_ns < span.end_ns + near_ns) {
             several |= items[i].begin_ns >= span.end_ns;
+            span.until_undo |= items[i].until_undo;
             span.end_ns = items[i].end_ns > span.end_ns ? items[i].end_ns : span.end_ns;
         }
-        add_span(text, list,
-                 (struct span){"outage", "fail", several ? "several outages" : "writes unavailable",
-                               span.begin_ns, span.end_ns});
+        int64_t ns = span.end_ns - span.begin_ns;
+        const char *label = several           ? "several outages"
+                            : span.until_undo ? words_until_undo(text->arena, in_ms(ns))
+                                              : text_seconds(text, ns);
+        add_span(text, list, (struct span){"outage", "fail", label, span.begin_ns, span.end_ns});
     }
 }
 

@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: MIT
 """play.py ORDEAL TOPOLOGY DIRECTORY [PICTURES]
 
-An operator at a terminal, and a big screen. One game day is played to its end; another is suspended
-during its fault.
+An operator at a terminal, and a big screen. One game day is played to its end, one has an outage,
+and one is suspended during its fault.
 """
 import json
 import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -75,12 +76,18 @@ def only_go_starts_a_step(terminal, browser, run):
 
 def the_view_survives_a_refresh(browser):
     view = "return [document.getElementById('range')?.innerText, scrollY]"
-    before = browser.script("document.getElementById('zoom-in').click(); scrollTo(0, 300);" + view)
+    before = browser.script("""
+        const search = document.getElementById("log-search");
+        search.value = "n1 ordeal";
+        search.focus();
+        document.getElementById("zoom-in").click();
+        scrollTo(0, 300);""" + view)
     await_refresh(browser, 2)
     assert before[1] == 300
     browser.wait(lambda: browser.script(view)[0].split(" of ")[0] == before[0].split(" of ")[0]
                  and browser.script(view)[1] == 300, f"the view {before}")
-    browser.script("document.getElementById('reset').click(); scrollTo(0, 0)")
+    browser.wait(lambda: browser.script("return document.activeElement.value") == "n1 ordeal", "the search")
+    browser.script("document.activeElement.value = ''; document.getElementById('reset').click(); scrollTo(0, 0)")
 
 
 def a_fault_ends_while_the_operator_thinks(terminal, browser, run, standby):
@@ -107,7 +114,9 @@ def the_failover_is_shown(terminal, browser):
     shows(browser, "went well")
     assert "RUNNING" in browser.text("h1")
     assert lane(browser, "outage") and len(lane(browser, "primary")) == 2
+    assert "provisional" not in browser.text()
     picture(browser, "live")
+    return browser.wait(lambda: browser.text("#gameday + .scroll"), "the times"), lane(browser, "outage")
 
 
 def the_record_is_complete(terminal, browser, run):
@@ -140,9 +149,34 @@ def play(browser):
         standby = only_go_starts_a_step(terminal, browser, run)
         the_view_survives_a_refresh(browser)
         a_fault_ends_while_the_operator_thinks(terminal, browser, run, standby)
-        the_failover_is_shown(terminal, browser)
+        live = the_failover_is_shown(terminal, browser)
         the_record_is_complete(terminal, browser, run)
+        assert live == (browser.text("#gameday + .scroll"), lane(browser, "outage")), live
         print(terminal.text())
+
+
+def watch_an_outage(browser):
+    run = work / "outage"
+    with gameday("outage", run) as terminal:
+        terminal.expect(r"Start step kill\?")
+        browser.open(run / "report.html")
+        shows(browser, "primary", "#members")
+        calm = browser.wait(lambda: banner_color(browser), "the banner")
+        terminal.type("go\n")
+        shows(browser, "OUTAGE", "h1")
+        browser.wait(lambda: banner_color(browser) not in (None, calm), "another color")
+        browser.wait(lambda: browser.text("#members").split().count("down") == 4, "two members that are down")
+        browser.wait(lambda: re.search(r"Step watch\s+0:\d\d left", browser.text("#steps")), "the time left")
+        shows(browser, "provisional")
+        picture(browser, "outage")
+        terminal.expect("You can add closing notes")
+        terminal.type("done\n")
+        assert terminal.wait() == 0
+
+
+def banner_color(browser):
+    return browser.script("const banner = document.querySelector('.verdict');"
+                          "return banner && getComputedStyle(banner).backgroundColor")
 
 
 def has_fault():
@@ -174,4 +208,5 @@ def suspend(browser):
 
 with Browser() as big_screen:
     play(big_screen)
+    watch_an_outage(big_screen)
     suspend(big_screen)

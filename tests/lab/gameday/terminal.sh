@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 60 s
+# takes: 85 s
 # Game days through a pseudo-terminal, with the live page open in Chromium; see play.py.
 . tests/support/lab.sh "$1" "t-gameday-$$"
 

@@ -46,8 +46,9 @@ case_stall() {
     run 1 multixact-sessions
     wait $!
     says 'nothing was committed until Ordeal ended postgres.multixact'
-    stopped=$(unwrapped "$work/out" | grep -om1 -P 'commits stopped for \K[0-9.]+') || fail "no stop of commits"
-    awk -v stopped="$stopped" '{ off = $1 - stopped } END { exit NR != 1 || off < -0.5 || off > 0.5 }' "$work/locked" ||
+    # That time is rounded down to seconds.
+    stopped=$(unwrapped "$work/out" | grep -om1 -P 'commits stopped for more than \K[0-9]+') || fail "no stop of commits"
+    awk -v stopped="$stopped" '{ off = $1 - stopped } END { exit NR != 1 || off < -0.5 || off > 1.5 }' "$work/locked" ||
         fail "commits stopped for $stopped s, but the table was locked for $(<"$work/locked") s"
 }
 

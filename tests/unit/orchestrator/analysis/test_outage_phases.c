@@ -211,6 +211,40 @@ START_TEST(the_wait_for_a_standby_is_not_called_route)
 }
 END_TEST
 
+static double named_ms(const struct availability *writes, const char *name)
+{
+    EACH (phase, writes->phases)
+        if (strcmp(phase->name, name) == 0)
+            return in_ms(phase->ns);
+    return 0;
+}
+
+/* The event of the promotion is lost, and the samples still show its time. */
+START_TEST(a_failover_has_the_times_of_its_outage)
+{
+    for (size_t i = 0; i + 1 < countof(cases); i++) {
+        struct run_builder *run = run_standard(&(struct run_plan){.outage_ms = 3600});
+        double sum_ms = 0;
+
+        add_samples(run, cases[i].samples);
+        run_drop(run, "ha.promote");
+        struct judged judged = run_judge(run, "failover-time", NULL);
+        const struct availability *writes = &judged.result.figures->availability;
+        const int64_t *ns = writes->time_spent->ns;
+        ck_assert_double_eq_tol(named_ms(writes, "promote"),
+                                in_ms(ns[OUTAGE_PROMOTION] + ns[OUTAGE_REDO]), 10);
+        ck_assert_double_eq_tol(named_ms(writes, "detect") + named_ms(writes, "fence") +
+                                    named_ms(writes, "elect"),
+                                in_ms(ns[OUTAGE_MANAGER]), 10);
+        EACH (phase, writes->phases)
+            sum_ms += in_ms(phase->ns);
+        ck_assert_double_eq_tol(sum_ms, in_ms(writes->failover_ns.value), 0.01);
+        judged_free(&judged);
+        run_free(run);
+    }
+}
+END_TEST
+
 /* 100 transactions a second, but none from 5 to 15 s. */
 START_TEST(brownout_of_a_user_load)
 {
@@ -231,4 +265,5 @@ END_TEST
 
 TEST_MAIN("outage phases", 60, NULL, NULL, time_is_attributed_to_what_delayed_the_failover,
           a_phase_names_its_wait_and_no_setting_that_is_ruled_out, a_setting_needs_evidence,
-          the_wait_for_a_standby_is_not_called_route, brownout_of_a_user_load)
+          the_wait_for_a_standby_is_not_called_route, a_failover_has_the_times_of_its_outage,
+          brownout_of_a_user_load)

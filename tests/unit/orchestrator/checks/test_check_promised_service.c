@@ -159,6 +159,14 @@ START_TEST(a_p99_that_stays_high_reads_as_not_back)
 }
 END_TEST
 
+START_TEST(a_last_value_within_the_limit_is_explained)
+{
+    SERVE(.until_ms = 15000, .kept_percent = 28);
+    SERVE(.from_ms = 15000, .until_ms = 20000);
+    expect_summary(RUN_PASS, "(100% at the end, but not for 10 s without a break)", false);
+}
+END_TEST
+
 START_TEST(recurring_spikes_are_poor_service)
 {
     for (int promised = 0; promised <= 1; promised++) {
@@ -284,8 +292,8 @@ TEST_MAIN("promised service", 60, setup, NULL, a_slow_successor_fails_the_promis
           the_same_successor_keeps_a_lower_promise, without_a_promise_it_warns, the_time_decides,
           a_relapse_counts, the_limit_applies_to_the_total, a_single_slow_second_is_no_relapse,
           a_promise_does_not_relax_the_brownout, a_p99_that_stays_high_reads_as_not_back,
-          recurring_spikes_are_poor_service, normal_service_begins_with_a_normal_second,
-          one_normal_window_leaves_nothing_undecided, a_stated_load_that_was_stopped_is_not_judged,
-          a_promise_can_be_missed_before_any_fault, a_short_run_proves_nothing,
-          the_promised_p99_replaces_the_baselines, a_stalled_client_blames_no_server,
-          a_restart_fails_only_where_it_is_forbidden)
+          a_last_value_within_the_limit_is_explained, recurring_spikes_are_poor_service,
+          normal_service_begins_with_a_normal_second, one_normal_window_leaves_nothing_undecided,
+          a_stated_load_that_was_stopped_is_not_judged, a_promise_can_be_missed_before_any_fault,
+          a_short_run_proves_nothing, the_promised_p99_replaces_the_baselines,
+          a_stalled_client_blames_no_server, a_restart_fails_only_where_it_is_forbidden)

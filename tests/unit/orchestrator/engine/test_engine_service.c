@@ -34,7 +34,8 @@ static void prepare_stall(const char *scenario)
 START_TEST(the_undo_does_not_save_the_promise)
 {
     prepare_stall(HELD);
-    ASSERT_RUN(EXIT_INCONCLUSIVE, "write outage 15."); /* the model records no failed attempts */
+    /* The model records no failed attempts. */
+    ASSERT_RUN(EXIT_INCONCLUSIVE, "write outage more than 15 s");
     ASSERT_ABOUT(ms_between("fault.injected", "fault.undo"), 17500);
     ASSERT_SENT(1, "fault.inject", "{'params':{'hold_ms':19000}}");
     prepare_stall(STORM("expect: { failover: no }"));

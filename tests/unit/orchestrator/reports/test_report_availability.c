@@ -160,6 +160,40 @@ START_TEST(phases_add_up_in_any_order)
 }
 END_TEST
 
+/* --- lines that must agree -------------------------------------------------------------------- */
+
+START_TEST(a_failover_is_an_outage_however_short)
+{
+    expect(run_standard(&(struct run_plan){.outage_ms = 4}), RUN_PASS,
+           "failed over from n1 to n2 outage writes unavailable for 0.0");
+}
+END_TEST
+
+START_TEST(several_outages_have_their_total)
+{
+    struct run_builder *run = run_standard(
+        &(struct run_plan){.outage_ms = 600, .second_ms = 8000, .second_outage_ms = 700});
+
+    expect_words(run_report(run_result(arena, run), &report_html),
+                 "<dd>1.3 s</dd><dd>in total, in 2 outages</dd>");
+    expect(run, RUN_PASS, "without writes, in 2 outages");
+}
+END_TEST
+
+START_TEST(a_loss_that_the_promise_allows_is_not_called_zero)
+{
+    struct run_builder *run =
+        run_standard(&(struct run_plan){.promise = "local", .level = LEDGER_LOCAL});
+
+    for (uint32_t client = 1; client <= 2; client++)
+        run_absent(run, NULL, client, run_last_before(run, client, LEDGER_ACKED, RUN_FAULT_MS));
+    const char *text = run_report(run_result(arena, run), &report_full);
+    expect_words(text, "2 lost");
+    ck_assert(!has_words(text, "measured 0 transactions,"));
+    run_free(run);
+}
+END_TEST
+
 /* --- the watchdog ----------------------------------------------------------------------------- */
 
 /* A freeze of n1 that ended early, was not seen at its end, and silenced the agent. */
@@ -289,6 +323,7 @@ TEST_MAIN("report, availability", 60, setup, teardown, routing_may_be_seen_late,
           the_election_may_be_seen_late, until_failover_may_end_early_when_ordeal_ends_it,
           a_miss_does_not_change_the_verdict, the_prediction_is_that_of_the_reported_step,
           a_prediction_without_a_failover, the_advice_is_shown, phases_add_up_in_any_order,
-          a_reset_ends_a_fault_without_doubt, a_manager_with_a_leader_lock_needs_no_fence,
-          warnings_of_checks_are_shown, the_rpo_is_shown_under_local_durability,
-          the_full_report_names_the_logs)
+          a_failover_is_an_outage_however_short, several_outages_have_their_total,
+          a_loss_that_the_promise_allows_is_not_called_zero, a_reset_ends_a_fault_without_doubt,
+          a_manager_with_a_leader_lock_needs_no_fence, warnings_of_checks_are_shown,
+          the_rpo_is_shown_under_local_durability, the_full_report_names_the_logs)

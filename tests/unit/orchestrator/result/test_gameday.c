@@ -201,6 +201,7 @@ START_TEST(the_result_so_far_comes_from_the_journal)
 
     play((struct run_plan){0});
     run_drop(run, "run.end");
+    run_drop(run, "load.end");
     status(4000, 300, 10);
     status(5000, 310, 10);
     status(6000, 0, 1000);
@@ -220,7 +221,28 @@ START_TEST(the_result_so_far_comes_from_the_journal)
     expect_words(result->reason, "Writes are unavailable");
     OWNED_BUFFER struct buffer page = BUFFER(REPORT_BYTES);
     report_html.render(result, false, &page);
-    expect_words(buffer_text(&page), "RUNNING");
+    expect_words(buffer_text(&page), "<strong>OUTAGE</strong>");
+    expect_words(buffer_text(&page), "Time to recover (provisional)");
+}
+END_TEST
+
+/* By the journal alone, a busy host makes writes seem to stop again at 8 s. */
+START_TEST(during_the_closing_notes_the_figures_are_final)
+{
+    struct result *result = NULL;
+
+    play((struct run_plan){0});
+    status(9200, 0, 1200);
+    run_event(run, 65000, "operator.note", json_pack("{s:s}", "text", "went well"));
+    const struct result *final = run_result(arena, run);
+    ck_assert_int_eq(result_so_far(arena, run->folder, &result, NULL), STATUS_OK);
+    const char *page = run_report(result, &report_html);
+
+    ck_assert_uint_eq(result->figures.availability.outages.count, 1);
+    ck_assert_int_eq(result->gameday.responses.items[0].recover_ns.value,
+                     final->gameday.responses.items[0].recover_ns.value);
+    expect_words(page, "<strong>RUNNING</strong>");
+    ck_assert(!has_words(page, "are provisional") && !has_words(page, "PASS"));
 }
 END_TEST
 
@@ -230,4 +252,4 @@ TEST_MAIN("gameday", 60, setup, teardown, the_first_note_after_the_fault_is_its_
           a_note_stays_text_in_every_format, a_wait_before_the_fault_excuses_nothing,
           a_wait_during_the_outage_is_no_failure, growth_during_a_long_wait_is_no_failure,
           a_skip_is_no_failure, a_skip_does_not_excuse_a_lost_commit,
-          the_result_so_far_comes_from_the_journal)
+          the_result_so_far_comes_from_the_journal, during_the_closing_notes_the_figures_are_final)
