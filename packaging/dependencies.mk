@@ -33,9 +33,9 @@ PACKAGES_BUILD := $(strip build-essential $(DEBIAN_CLANG)) pkg-config libpq-dev 
 	libssl-dev libcurl4-openssl-dev liblz4-dev libzstd-dev libbrotli-dev zlib1g-dev libssh2-1-dev libjs-dygraphs \
 	check libnetfilter-queue-dev libmnl-dev
 PACKAGES_DOCS := mkdocs python3-pymdownx libjs-lunr
-PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap gnupg iptables keepalived lz4 prometheus python3 \
-	python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd util-linux-extra \
-	xz-utils $(PACKAGES_DOCS) $(if $(DEBIAN_CLANG),libclang-rt-22-dev llvm-22)
+PACKAGES_TEST := chromium chromium-driver cmark-gfm curl debootstrap gnupg iptables keepalived lz4 poppler-utils \
+	prometheus python3 python3-jsonschema python3-junitparser python3-selenium python3-yaml openssh-server sudo systemd \
+	util-linux-extra xz-utils $(PACKAGES_DOCS) $(if $(DEBIAN_CLANG),libclang-rt-22-dev llvm-22)
 PACKAGES_ALERTS := faketime prometheus prometheus-node-exporter prometheus-postgres-exporter victoria-metrics
 PACKAGES_PATRONI := etcd-server haproxy python3-venv
 PACKAGES_MANAGERS = $(addprefix postgresql-$(shell . tests/support/postgres.sh && echo $$pg_version)-,repmgr auto-failover) \

@@ -10,6 +10,7 @@
 #include "lib/base/owned.h"
 #include "lib/base/version.h"
 #include "lib/data/json.h"
+#include "orchestrator/certificate/failures.h"
 #include "orchestrator/certificate/manifest.h"
 #include "orchestrator/certificate/member_rows.h"
 #include "orchestrator/certificate/render.h"
@@ -90,6 +91,20 @@ static bool was_nearly_idle(const struct certificate *certificate)
     return longest != NULL && certified_load(longest) == LEVEL_NEARLY_IDLE;
 }
 
+/* Gives the same rows as JSON. */
+static json_t *add_failures(struct arena *arena, struct certificate *certificate)
+{
+    json_t *rows = json_array();
+
+    for (enum failure_kind kind = KIND_CRASH; kind <= KIND_ALL_NODES; kind++) {
+        const struct certified_failure row = failure_row(arena, certificate, kind);
+
+        *LIST_ADD(arena, certificate->failures) = row;
+        json_array_append_new(rows, JSON_FROM(certified_failure, &row));
+    }
+    return rows;
+}
+
 enum status certificate_create(const struct state *state, const struct profile *profile,
                                const struct entries *entries, const struct signer *signer,
                                struct certificate *ret_certificate, struct error *err)
@@ -118,6 +133,7 @@ enum status certificate_create(const struct state *state, const struct profile *
     TRY(certificate_load(arena, json, ret_certificate, err));
     ret_certificate->nearly_idle = was_nearly_idle(ret_certificate);
     json_object_set_new(json, "nearly_idle", json_boolean(ret_certificate->nearly_idle));
+    json_object_set_new(json, "failures", add_failures(arena, ret_certificate));
     return STATUS_OK;
 }
 

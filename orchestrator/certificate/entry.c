@@ -6,6 +6,7 @@
 #include "lib/data/json.h"
 #include "orchestrator/analysis/turns.h"
 #include "orchestrator/certificate/documents.h"
+#include "orchestrator/certificate/failures.h"
 #include "orchestrator/certificate/promises.h"
 #include "orchestrator/profile/part.h"
 #include "orchestrator/reports/conditions_report.h"
@@ -40,6 +41,13 @@ bool entry_has_failure(const struct entry *entry)
 
 /* ---- figures ---- */
 
+static const char *phase_of(const struct availability *writes)
+{
+    if (writes->of_new_connections && writes->outage_ns > 2 * writes->established_ns)
+        return "only new connections waited";
+    return writes->time_spent != NULL ? writes->time_spent->largest_text : NULL;
+}
+
 static json_t *rto_json(const struct result *result)
 {
     const struct availability *writes = &result->figures.availability;
@@ -47,20 +55,50 @@ static json_t *rto_json(const struct result *result)
 
     if (!writes->measured)
         return json_null();
-    return json_pack("{s:o*, s:o, s:o, s:O?, s:b, s:b, s:o}", "only_new_connections",
-                     writes->only_new_connections ? json_true() : NULL, "ms",
-                     ms_json(writes->outage_ns), "resolution_ms", ms_json(writes->resolution_ns),
-                     "limit_ms", check->counts ? check->result.bound : NULL, "outage",
-                     writes->interrupted, "resumed", !writes->open, "failover_ms",
-                     writes->failover_ns.known ? ms_json(writes->failover_ns.value) : json_null());
+    json_t *rto =
+        json_pack("{s:o*, s:o, s:o, s:O?, s:b, s:b, s:o}", "only_new_connections",
+                  writes->only_new_connections ? json_true() : NULL, "ms",
+                  ms_json(writes->outage_ns), "resolution_ms", ms_json(writes->resolution_ns),
+                  "limit_ms", check->counts ? check->result.bound : NULL, "outage",
+                  writes->interrupted, "resumed", !writes->open, "failover_ms",
+                  writes->failover_ns.known ? ms_json(writes->failover_ns.value) : json_null());
+    json_object_update_new(rto, json_pack("{s:o*, s:I, s:o, s:s*}", "until_undo",
+                                          writes->until_undo ? json_true() : NULL, "outages",
+                                          (json_int_t) writes->count, "total_ms",
+                                          ms_json(writes->total_ns), "phase", phase_of(writes)));
+    return rto;
 }
 
-static json_t *restore_json(const struct restore_figures *restore)
+/* The backlog that the restore has waited for comes before the segment that is ended last. */
+static struct opt_int archiver_delay_ms(const struct record *record)
 {
-    if (!restore->took_ms.known)
+    const struct event_archive *archive = RECORD_LAST(record, archive);
+    const struct event_restore *restore = RECORD_LAST(record, restore);
+
+    if (archive == NULL || archive->error != NULL || archive->waited_ms < 0 || restore == NULL)
+        return (struct opt_int){0};
+    return (struct opt_int){archive->waited_ms + restore->late_ms.value, true};
+}
+
+static json_t *restore_json(const struct result *result)
+{
+    const struct restore_figures *restore = &result->figures.restore;
+    const struct event_backup *backup = RECORD_LAST(result->analysis->record, backup);
+    const struct check_result *check = &result_check(result, "restore")->result;
+    bool too_slow = check->verdict == VERDICT_FAIL && check->of_growth;
+
+    if (!restore->took_ms.known && check->verdict != VERDICT_FAIL)
         return json_null();
-    return json_pack("{s:I, s:o?}", "took_ms", (json_int_t) restore->took_ms.value, "unarchived",
-                     lost_amount_json(&restore->unarchived));
+    return schema_with(JSON_OF(certified_restore, .took_ms = restore->took_ms.value,
+                               .verdict = check->verdict == VERDICT_PASS || too_slow ? TEST_PASS
+                                          : check->verdict == VERDICT_FAIL ? TEST_FAIL
+                                                                           : TEST_INCONCLUSIVE,
+                               .archive_timeout_ms = backup != NULL ? backup->archive_timeout_ms
+                                                                    : (struct opt_int){0},
+                               .archiver_delay_ms = archiver_delay_ms(result->analysis->record)),
+                       "unarchived",
+                       restore->unarchived.known ? lost_amount_json(&restore->unarchived)
+                                                 : json_null());
 }
 
 static json_t *faults_json(const struct result *result)
@@ -98,8 +136,8 @@ static json_t *measured_json(const struct result *result)
                      "started", result->run->wall, "faults", faults_json(result), "rto",
                      rto_json(result), "rpo", lost_amount_json(&figures->commits.rpo),
                      "acknowledged", (json_int_t) figures->commits.acked, "restore",
-                     restore_json(&figures->restore), "not_evaluated", omissions_json(result),
-                     "warnings", texts_json(result->warnings), "conditions",
+                     restore_json(result), "not_evaluated", omissions_json(result), "warnings",
+                     texts_json(result->warnings), "conditions",
                      conditions_json(&result->conditions));
 }
 
@@ -186,6 +224,18 @@ static const char *note_of(struct arena *arena, const struct result *result, uin
     return note;
 }
 
+static void take_failure(struct entry *entry, const struct result *result)
+{
+    enum failure_kind kind = failure_kind_of(result, entry->tested);
+    const struct opt_int allowed_ms = failure_allowed_ms(result, kind);
+
+    if (kind == failure_kind_is_absent || !entry_has_decided(entry))
+        return;
+    json_object_set_new(entry->measured, "failure", json_string(failure_kind_words[kind]));
+    if (allowed_ms.known)
+        json_object_set_new(entry->measured, "allowed_ms", json_integer(allowed_ms.value));
+}
+
 void entry_take(struct arena *arena, struct entry *entry, const struct result *result)
 {
     const struct result_versions *versions = &result->versions;
@@ -223,6 +273,7 @@ void entry_take(struct arena *arena, struct entry *entry, const struct result *r
                             JSON_FROM(flapping_figures, result->figures.availability.flapping));
     if (parts_imposed_outage(result, entry->tested))
         json_object_set_new(entry->measured, "imposed_outage", json_true());
+    take_failure(entry, result);
     entry->archiver_rate = result->figures.archiver;
     entry->archiver_rate.node = NULL; /* it belongs to the result */
     if (result->figures.archiver.text != NULL)

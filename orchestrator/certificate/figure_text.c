@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 #include <math.h>
+#include <stdcountof.h>
 
+#include "orchestrator/base/words.h"
 #include "orchestrator/reports/conditions_report.h"
 
 static int digits_of(double resolution_ms)
@@ -29,8 +31,33 @@ const char *rto_text(struct arena *arena, const struct certified_rto *rto)
         return "-";
     if (!rto->outage)
         return "no outage";
-    return arena_printf(arena, "%s%s", rto->resumed ? "" : "over ",
-                        seconds_text(arena, rto->ms, rto->resolution_ms));
+    if (rto->until_undo || !rto->resumed)
+        return arena_printf(arena, "> %.0f s", floor(rto->ms / 1000));
+    return seconds_text(arena, rto->ms, rto->resolution_ms);
+}
+
+const char *rto_remark(struct arena *arena, const struct certified_rto *rto)
+{
+    if (rto == NULL)
+        return NULL;
+    const char *parts[] = {
+        rto->until_undo ? arena_printf(arena, "Outage: %s.", words_until_undo(arena, rto->ms))
+                        : NULL,
+        rto->only_new_connections ? "Only new connections waited." : NULL,
+        rto->outages.value > 1 && rto->total_ms.value > rto->ms
+            ? outages_total_text(arena, rto->outages.value, rto->total_ms.value)
+            : NULL};
+    const char *text = NULL;
+
+    for (size_t i = 0; i < countof(parts); i++)
+        if (parts[i] != NULL)
+            text = text == NULL ? parts[i] : arena_printf(arena, "%s %s", text, parts[i]);
+    return text;
+}
+
+const char *verdict_text(enum test_verdict verdict)
+{
+    return verdict == TEST_UNSUPPORTED ? "skipped" : test_verdict_words[verdict];
 }
 
 /* Certificates up to 1.3 have only the times. */
@@ -76,10 +103,9 @@ const char *loss_text(struct arena *arena, const struct certified_loss *loss)
 
 const char *note_text(struct arena *arena, const struct certified_scenario *scenario)
 {
-    return arena_printf(arena, "%s%s", scenario->note,
-                        scenario->imposed_outage
-                            ? "; the test imposed this outage, so the longest RTO omits it"
-                            : "");
+    return arena_printf(
+        arena, "%s%s", scenario->note,
+        scenario->imposed_outage ? "; the test imposed this outage, so the RTO omits it" : "");
 }
 
 const char *member_row_text(struct arena *arena, const struct certified_member *member)

@@ -14,6 +14,10 @@ const char *rto_text(struct arena *arena, const struct certified_rto *rto);
 const char *rate_back_text(struct arena *arena, const struct service_figures *service);
 const char *p99_back_text(struct arena *arena, const struct service_figures *service);
 const char *loss_text(struct arena *arena, const struct certified_loss *loss);
+/* What rto_text() does not say, in sentences; or NULL. */
+const char *rto_remark(struct arena *arena, const struct certified_rto *rto);
+/* Of a scenario, in the word that the reports of its run have. */
+const char *verdict_text(enum test_verdict verdict);
 const char *waiting_text(const struct certified_rto *rto);            /* ", only for ..." or "" */
 const char *activity_text(const struct certified_scenario *scenario); /* "under load" ... */
 const char *member_row_text(struct arena *arena, const struct certified_member *member);

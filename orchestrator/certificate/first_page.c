@@ -2,6 +2,7 @@
 #include "orchestrator/certificate/first_page.h"
 
 #include <inttypes.h>
+#include <math.h>
 #include <string.h>
 #include <sys/param.h>
 
@@ -186,25 +187,38 @@ static void add_longest(struct making *self)
         add_figure(self, "stated load", load_text(arena, load));
     if (longest == NULL)
         return;
-    add_figure(self, "longest RTO",
-               arena_printf(arena, "%s in %s%s%s", rto_text(arena, longest->rto), longest->name,
-                            waiting_text(longest->rto),
-                            self->certificate->nearly_idle
-                                ? "; the cluster was nearly idle, and an outage under load can be "
-                                  "much longer"
-                                : ""));
-    add_figure(self, "conditions",
-               longest->conditions != NULL ? conditions_size_text(arena, longest->conditions)
-                                           : "unknown");
+    const char *text =
+        longest->conditions != NULL ? conditions_size_text(arena, longest->conditions) : "unknown";
+    if (longest->rto->outage)
+        text =
+            arena_printf(arena, "%s at the longest outage, %s in %s%s", text,
+                         rto_text(arena, longest->rto), longest->name, waiting_text(longest->rto));
+    if (self->certificate->nearly_idle)
+        text = arena_printf(
+            arena, "%s; the cluster was nearly idle, and an outage under load can be much longer",
+            text);
+    add_figure(self, "conditions", text);
     if (longest->conditions != NULL && conditions_main_text(arena, longest->conditions) != NULL)
         add_figure(self, "conditions", conditions_main_text(arena, longest->conditions));
+}
+
+/* Of a service that was not back. Certificates up to 1.5 lack the values. */
+static double shortfall_of(const struct service_figures *service, bool of_p99)
+{
+    if (!of_p99)
+        return -service->last_rate_percent.value;
+    return service->last_p99_ms.known || !service->last_rate_percent.known
+               ? service->last_p99_ms.value
+               : (double) INFINITY;
 }
 
 /* Service that did not return is worse than any time, and one that was not judged is no time. */
 static const char *worst_service(const struct making *self, bool of_p99)
 {
-    const char *text = "not judged";
+    const char *text = "not judged", *last = NULL;
+    const struct certified_scenario *poorest = NULL;
     int64_t worst_ms = -1;
+    size_t not_back = 0;
 
     EACH (scenario, self->certificate->scenarios) {
         const struct service_figures *service = scenario->service;
@@ -215,48 +229,71 @@ static const char *worst_service(const struct making *self, bool of_p99)
         const struct opt_int ms = !of_p99                ? service->rate_ms
                                   : service->p99 != NULL ? service->p99_ms
                                                          : service->normal_ms;
-        if (strncmp(cell, "no: ", strlen("no: ")) == 0)
-            return arena_printf(self->arena, "not back in %s (%s)", scenario->name,
-                                cell + strlen("no: "));
+        if (strncmp(cell, "no: ", strlen("no: ")) == 0 &&
+            (not_back++ == 0 ||
+             shortfall_of(service, of_p99) > shortfall_of(poorest->service, of_p99))) {
+            poorest = scenario;
+            last = cell + strlen("no: ");
+        }
         if (ms.known && ms.value > worst_ms) {
             worst_ms = ms.value;
             text = arena_printf(self->arena, "back after %s in %s", cell, scenario->name);
         }
     }
-    return text;
+    if (poorest == NULL)
+        return text;
+    return arena_printf(
+        self->arena, "not back in %s%s (%s)",
+        not_back > 1 ? arena_printf(self->arena, "%zu scenarios, at worst in ", not_back) : "",
+        poorest->name, last);
 }
 
 static void add_recovery(struct making *self)
 {
     const struct certified_scenario *rebuild = certificate_slowest_rebuild(self->certificate);
-    const struct certified_scenario *restored = NULL;
     struct arena *arena = self->arena;
 
     if (certificate_longest(self->certificate) != NULL)
         add_figure(self, "service",
                    arena_printf(arena, "commit rate %s; p99 %s", worst_service(self, false),
                                 worst_service(self, true)));
-    add_figure(self, "redundancy",
-               rebuild == NULL
-                   ? "not measured, since no member was rebuilt after the loss of its drive"
-                   : arena_printf(arena, "back after %s in %s; %s",
-                                  seconds_text(arena, (double) rebuild->redundancy->ms,
-                                               (double) rebuild->redundancy->resolution_ms),
-                                  rebuild->name, rebuild->redundancy->text));
-    EACH (scenario, self->certificate->scenarios)
-        if (scenario->restore != NULL && scenario->restore->unarchived != NULL &&
-            (restored == NULL ||
-             scenario->restore->unarchived->ms > restored->restore->unarchived->ms))
-            restored = scenario;
-    add_figure(
-        self, "disaster",
-        restored == NULL
-            ? "what the loss of all nodes would cost was not measured"
-            : arena_printf(arena,
-                           "the loss of all nodes would have cost what was not archived yet: "
-                           "%s in %s; the restore took %.1f s",
-                           loss_text(arena, restored->restore->unarchived), restored->name,
-                           (double) restored->restore->took_ms / 1000));
+    if (rebuild != NULL)
+        add_figure(self, "redundancy",
+                   arena_printf(arena, "back after %s in %s; %s",
+                                seconds_text(arena, (double) rebuild->redundancy->ms,
+                                             (double) rebuild->redundancy->resolution_ms),
+                                rebuild->name, rebuild->redundancy->text));
+}
+
+/* The scenarios of a certificate up to 1.5 have no kind of failure, but they have the restores. */
+static void add_rows(struct making *self)
+{
+    EACH (row, self->certificate->failures)
+        *LIST_ADD(self->arena, self->page.failures) = failure_cells(self->arena, row);
+    if (self->certificate->failures.count > 0)
+        return;
+    struct certified_failure *row = arena_alloc(self->arena, sizeof *row);
+    *row = failure_row(self->arena, self->certificate, KIND_ALL_NODES);
+    *LIST_ADD(self->arena, self->page.failures) = failure_cells(self->arena, row);
+}
+
+/* Scenarios with the same note share a line. */
+static void add_notes(struct making *self)
+{
+    struct texts shown = {0};
+
+    EACH (scenario, self->certificate->scenarios) {
+        const char *note = scenario->note != NULL ? note_text(self->arena, scenario) : NULL;
+        const char *names = NULL;
+
+        if (note == NULL || texts_has(shown, note))
+            continue;
+        LIST_ADD(self->arena, shown, note);
+        EACH (other, self->certificate->scenarios)
+            if (other->note != NULL && strcmp(note_text(self->arena, other), note) == 0)
+                names = joined(self->arena, names, other->name);
+        add_figure(self, "note", arena_printf(self->arena, "%s: %s", names, note));
+    }
 }
 
 static void add_figures(struct making *self)
@@ -268,11 +305,7 @@ static void add_figures(struct making *self)
     add_recovery(self);
     EACH (row, rows)
         add_figure(self, "drives", arena_printf(self->arena, "%s: %s", row->label, row->text));
-    EACH (scenario, self->certificate->scenarios)
-        if (scenario->note != NULL)
-            add_figure(self, "note",
-                       arena_printf(self->arena, "%s: %s", scenario->name,
-                                    note_text(self->arena, scenario)));
+    add_notes(self);
 }
 
 struct first_page first_page_of(struct arena *arena, const struct certificate *certificate)
@@ -291,6 +324,7 @@ struct first_page first_page_of(struct arena *arena, const struct certificate *c
         LIST_ADD(arena, self.page.promises, promise,
                  promise->verdict == PROMISE_NOT_TESTED ? "not tested"
                                                         : promise_verdict_words[promise->verdict]);
+    add_rows(&self);
     add_failures(&self);
     add_waivers(&self);
     add_gaps(&self);

@@ -3,7 +3,7 @@
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_FIRST_PAGE_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_FIRST_PAGE_H
 
-#include "orchestrator/certificate/documents.h"
+#include "orchestrator/certificate/failures.h"
 
 struct page_line {
     const char *label; /* at most 11 characters; "" continues the line before */
@@ -27,6 +27,10 @@ struct first_page {
         size_t count;
         const struct promise_line *items;
     } promises;
+    struct {
+        size_t count;
+        const struct failure_cells *items;
+    } failures;
     struct page_lines gaps;     /* what failed, was waived or was not tested */
     struct page_lines warnings; /* the first ones of the certificate */
     struct page_lines figures;

@@ -31,7 +31,7 @@ enum : uint64_t {
     TESTS_OF_ARCHIVE = TESTS_ARCHIVE | TESTS_RESTORE | TESTS_CLUSTER_BACKUP,
     /* Required only by a profile that aims at them: */
     TESTS_ON_REQUEST = TESTS_WORST_MOMENT | TESTS_DRIVE | TESTS_FLUSHES,
-    /* Listed only by a profile that aims at them, and required only where they can be tested: */
+    /* The same, and then only where they can be tested: */
     TESTS_WHERE_POSSIBLE = TESTS_WAL_DRIVE | TESTS_CLUSTER_BACKUP | TESTS_ZONE | TESTS_LOST_DRIVE |
                            TESTS_FLAPPING | TESTS_PROXY,
 };

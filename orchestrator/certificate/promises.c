@@ -5,6 +5,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "orchestrator/base/words.h"
 #include "orchestrator/certificate/figure_text.h"
 
 const char *const promise_names[PROMISE_KINDS] = {"durability", "failover",     "service",
@@ -86,6 +87,8 @@ static const char *value_text(struct arena *arena, enum promise_kind kind,
 {
     if (!figure->value.known)
         return figure->outcome == OUTCOME_BROKEN ? "missed" : "met";
+    if (figure->until_undo)
+        return arena_printf(arena, "%s,", words_until_undo(arena, figure->value.value));
     if (kind == PROMISED_DURABILITY)
         return arena_printf(arena, "%.0f commits lost", figure->value.value);
     return kind == PROMISED_LOGINS ? arena_printf(arena, "%.0f/s", figure->value.value)
@@ -152,6 +155,21 @@ static void explain_gap(struct arena *arena, const struct entries *entries, enum
         }
 }
 
+/* The outage of a switchover or of a stress is no figure for a failover, but it is not hidden. */
+static void take_kept(struct arena *arena, const struct entries *entries, enum promise_kind kind,
+                      struct certified_promise *row)
+{
+    const struct entry *any = worst_of(entries, kind, 1 << OUTCOME_KEPT | 1 << OUTCOME_NONE);
+    const struct entry *worst =
+        kind == PROMISED_FAILOVER ? worst_of(entries, kind, 1 << OUTCOME_KEPT) : any;
+
+    take_worst(arena, entries, kind, worst, row);
+    if (any != worst)
+        row->text = arena_printf(
+            arena, "%s; %s in %s%s", row->text, value_text(arena, kind, &any->promises[kind]),
+            any->name, any->state == ENTRY_PASSED ? ", where the primary did not fail" : "");
+}
+
 static void judge_runs(struct arena *arena, const struct entries *entries, enum promise_kind kind,
                        struct certified_promise *row)
 {
@@ -165,8 +183,7 @@ static void judge_runs(struct arena *arena, const struct entries *entries, enum 
         row->text = "replication is asynchronous";
     } else if (worst_of(entries, kind, 1 << OUTCOME_KEPT) != NULL) {
         row->verdict = PROMISE_KEPT;
-        take_worst(arena, entries, kind,
-                   worst_of(entries, kind, 1 << OUTCOME_KEPT | 1 << OUTCOME_NONE), row);
+        take_kept(arena, entries, kind, row);
     } else {
         explain_gap(arena, entries, kind, row);
     }

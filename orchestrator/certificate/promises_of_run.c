@@ -109,6 +109,7 @@ static struct promise_figure of_failover(const struct result *result, const stru
     if (figure.outcome == OUTCOME_BROKEN && check->verdict == VERDICT_PASS &&
         !(exceeded && result->faults.count == 1 && (!bound.known || bound.value > limit)))
         figure.outcome = OUTCOME_DOUBTFUL;
+    figure.until_undo = result->figures.availability.until_undo;
     return figure;
 }
 

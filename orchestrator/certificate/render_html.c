@@ -32,7 +32,7 @@ static enum tone tone_of(const char *verdict)
 
 static void put_badge(const struct sheet *sheet, enum test_verdict verdict)
 {
-    char *words = arena_strdup(sheet->arena, test_verdict_words[verdict]);
+    char *words = arena_strdup(sheet->arena, verdict_text(verdict));
 
     if (strchr(words, '-') != NULL)
         *strchr(words, '-') = ' ';
@@ -51,7 +51,67 @@ static void put_message(struct buffer *out, const char *message)
     }
 }
 
+/* With a link to the report of its run, if it has one. */
+static void put_name(const struct sheet *sheet, const char *name)
+{
+    EACH (scenario, sheet->certificate->scenarios)
+        if (strcmp(scenario->name, name) == 0 && scenario->directory != NULL) {
+            page_link(sheet->out, arena_printf(sheet->arena, "%s/report.html", scenario->directory),
+                      name);
+            return;
+        }
+    page_printf(sheet->out, "%s", name);
+}
+
+static void put_names(const struct sheet *sheet, struct texts names)
+{
+    EACH (name, names) {
+        page_printf(sheet->out, "%s", name == names.items ? "" : ", ");
+        put_name(sheet, *name);
+    }
+}
+
 /* ---- the first page ---- */
+
+static void put_failure(const struct sheet *sheet, const struct failure_cells *cells)
+{
+    const struct certified_failure *row = cells->row;
+    bool stuck = (row->rto != NULL && (row->rto->until_undo || !row->rto->resumed)) ||
+                 (row->restore != NULL && row->restore->verdict == TEST_FAIL);
+    bool lost = row->restore == NULL && row->rpo != NULL && row->rpo->transactions > 0;
+
+    page_printf(sheet->out,
+                "<tbody id=\"%s\" class=\"%s\"><tr><th scope=\"row\">%s<td class=\"number\">%s"
+                "<td><b class=\"%s\">%s</b>",
+                failure_kind_words[row->kind], row->scenarios.count == 0 ? "untested" : "",
+                cells->name, cells->outages, stuck ? "fail" : "", cells->rto);
+    if (row->scenario != NULL) {
+        page_printf(sheet->out, " <span class=\"muted\">in ");
+        put_name(sheet, row->scenario);
+        page_printf(sheet->out, "</span>");
+    }
+    page_printf(sheet->out, "<td>%s<td><b class=\"%s\">%s</b>\n", cells->allowed,
+                lost ? "fail" : "", cells->rpo);
+    if (cells->remark != NULL)
+        page_printf(sheet->out, "<tr class=\"remark\"><td><td><td colspan=\"3\" class=\"%s\">%s\n",
+                    stuck                   ? "fail"
+                    : row->exceeds_settings ? "warn"
+                                            : "neutral",
+                    cells->remark);
+    page_printf(sheet->out, "</tbody>\n");
+}
+
+static void put_failures(const struct sheet *sheet, const struct first_page *page)
+{
+    page_printf(sheet->out,
+                "<div class=\"scroll\"><table id=\"failures\">\n<thead><tr><th><th>"
+                "<th colspan=\"2\"><b>RTO</b>, the time without writes<th><b>RPO</b>, the data lost"
+                "<tr><th>Failure<th class=\"number\">Outages<th>Worst measured<th>Settings allow"
+                "<th>Acknowledged commits</thead>\n");
+    EACH (cells, page->failures)
+        put_failure(sheet, cells);
+    page_printf(sheet->out, "</table></div>\n");
+}
 
 static void put_lines(struct buffer *out, const char *id, struct page_lines lines)
 {
@@ -89,6 +149,7 @@ static void put_first_page(const struct sheet *sheet, const struct first_page *p
         page_printf(out, "\n");
     }
     page_printf(out, "</table></div>\n");
+    put_failures(sheet, page);
     put_lines(out, "not-tested", page->gaps);
     put_lines(out, "first-warnings", page->warnings);
     if (certificate->warnings.count > page->warnings.count)
@@ -110,7 +171,9 @@ static void put_parts(const struct sheet *sheet)
             continue;
         page_printf(out, "<tr><td>%s <span class=\"muted\">%s</span><td>", part->title, part->name);
         put_badge(sheet, part->verdict);
-        page_printf(out, "<td>%s\n", description_list(sheet->arena, part->scenarios));
+        page_printf(out, "<td>");
+        put_names(sheet, part->scenarios);
+        page_printf(out, "\n");
     }
     page_printf(out, "</table></div>\n");
 }
@@ -139,7 +202,7 @@ static void put_member_rows(const struct sheet *sheet)
 static void put_rto(const struct sheet *sheet, const struct certified_rto *rto)
 {
     page_printf(sheet->out, "<td class=\"number\">%s", rto_text(sheet->arena, rto));
-    if (rto != NULL && rto->outage)
+    if (rto != NULL && rto->outage && rto->resumed && !rto->until_undo)
         page_printf(sheet->out, " <small>± %s</small>",
                     resolution_text(sheet->arena, rto->resolution_ms));
     if (rto != NULL && rto->limit_ms.known)
@@ -172,8 +235,9 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
     const struct certified_restore *restore = scenario->restore;
     struct buffer *out = sheet->out;
 
-    page_printf(out, "<tbody><tr><td><strong>%s</strong><br>%s<td>", scenario->name,
-                scenario->title);
+    page_printf(out, "<tbody><tr><td><strong>");
+    put_name(sheet, scenario->name);
+    page_printf(out, "</strong><br>%s<td>", scenario->title);
     put_badge(sheet, scenario->verdict);
     put_rto(sheet, scenario->rto);
     page_printf(out, "<td class=\"number\">%s<td class=\"number\">%s",
@@ -189,8 +253,8 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
         page_printf(out, "<p><strong>%s</strong></p>", scenario->flapping->text);
     EACH (stress, scenario->stresses)
         page_printf(out, "<p><strong>%s</strong></p>", stress->text);
-    if (scenario->rto != NULL && scenario->rto->only_new_connections)
-        page_printf(out, "<p>Only new connections waited.</p>");
+    if (scenario->flapping == NULL && rto_remark(sheet->arena, scenario->rto) != NULL)
+        page_printf(out, "<p>%s</p>", rto_remark(sheet->arena, scenario->rto));
     put_attempts(sheet, scenario->name);
     EACH (fault, scenario->faults)
         page_printf(out, "<p>%s on %s%s: %s</p>", fault->fault, fault->node,
@@ -202,7 +266,7 @@ static void put_scenario(const struct sheet *sheet, const struct certified_scena
         page_printf(out, "<p>Its conditions are <a href=\"#conditions\">at the top</a>.</p>");
     else if (conditions != NULL)
         page_printf(out, "<p>Conditions %s</p>", conditions);
-    if (restore != NULL)
+    if (restore != NULL && restore->verdict != TEST_FAIL)
         page_printf(out, "<p>Restore from the archive: %.1f s; not archived yet: %s</p>",
                     (double) restore->took_ms / 1000, loss_text(sheet->arena, restore->unarchived));
     page_printf(out, "</tbody>\n");
@@ -212,7 +276,8 @@ static void put_scenarios(const struct sheet *sheet)
 {
     page_printf(
         sheet->out,
-        "<h2>Scenarios</h2>\n<p class=\"muted\">Profile %s. RTO is the longest time without "
+        "<h2>Scenarios</h2>\n<p class=\"muted\"><a href=\"" CERTIFICATE_RUNS
+        "/report.html\">Profile %s</a>. RTO is the longest time without "
         "an acknowledged write. The commit rate and the p99 latency were back after they had been "
         "poor for so long in total, beyond the fault and its outage; \"no\" gives the last value "
         "instead. RPO is what was acknowledged and then lost.</p>\n"

@@ -22,6 +22,11 @@ void certificate_markdown(const struct certificate *certificate, struct buffer *
     EACH (line, page.promises)
         markdown_row(out, CELLS(line->promise->name, line->verdict, line->promise->limit,
                                 line->promise->text));
+    markdown_table(out, CELLS("Failure", "Outages", "RTO: the worst", "Settings allow", "RPO: lost",
+                              "Remark"));
+    EACH (cells, page.failures)
+        markdown_row(out, CELLS(cells->name, cells->outages, cells->rto, cells->allowed, cells->rpo,
+                                cells->remark != NULL ? cells->remark : ""));
     buffer_puts(out, "\n");
     put_lines(out, page.gaps);
     EACH (warning, certificate->warnings)
@@ -30,7 +35,7 @@ void certificate_markdown(const struct certificate *certificate, struct buffer *
     markdown_table(out, CELLS("Scenario", "Verdict", "RTO", "Rate back", "p99 back", "RPO"));
     EACH (scenario, certificate->scenarios)
         markdown_row(
-            out, CELLS(scenario->name, test_verdict_words[scenario->verdict],
+            out, CELLS(scenario->name, verdict_text(scenario->verdict),
                        rto_text(arena, scenario->rto), rate_back_text(arena, scenario->service),
                        p99_back_text(arena, scenario->service), loss_text(arena, scenario->rpo)));
 }

@@ -3,6 +3,7 @@
 
 #include "lib/base/owned.h"
 #include "lib/data/wrap.h"
+#include "orchestrator/audit/description.h"
 #include "orchestrator/base/terminal.h"
 #include "orchestrator/certificate/figure_text.h"
 #include "orchestrator/certificate/first_page.h"
@@ -46,6 +47,39 @@ static void put_promises(struct arena *arena, const struct first_page *page, str
 
         put_indented(out, (int) strlen(cells), cells, line->promise->text);
     }
+}
+
+/* printf() counts the two bytes of a plus-minus sign as two columns. */
+static void put_failure(struct buffer *out, const struct failure_cells *cells)
+{
+    enum { RTO_WIDTH = 21 };
+
+    buffer_printf(out, "%-19s %7s  %-*s %-15s %s\n", cells->name, cells->outages,
+                  RTO_WIDTH + (strstr(cells->rto, "\u00b1") != NULL), cells->rto, cells->allowed,
+                  cells->rpo);
+    if (cells->remark != NULL)
+        put_indented(out, INDENT, "", cells->remark);
+}
+
+/* Those that were not tested share a line. */
+static void put_failures(struct arena *arena, const struct first_page *page, struct buffer *out)
+{
+    struct texts untested = {0};
+
+    buffer_puts(out, "\n");
+    put_failure(out, &(struct failure_cells){.name = "failure",
+                                             .outages = "outages",
+                                             .rto = "RTO: the worst",
+                                             .allowed = "settings allow",
+                                             .rpo = "RPO: lost"});
+    EACH (cells, page->failures)
+        if (cells->row->scenarios.count > 0)
+            put_failure(out, cells);
+        else
+            LIST_ADD(arena, untested, cells->name);
+    if (untested.count > 0)
+        put_indented(out, 0, "",
+                     arena_printf(arena, "%s: not tested", description_list(arena, untested)));
     buffer_puts(out, "\n");
 }
 
@@ -57,14 +91,14 @@ static void put_scenarios(struct arena *arena, const struct certificate *certifi
     EACH (scenario, certificate->scenarios) {
         buffer_printf(out, "%-32s %-12s %9s %10s %10s  %-9s %s\n",
                       terminal_plain(arena_strdup(arena, scenario->name)),
-                      test_verdict_words[scenario->verdict], rto_text(arena, scenario->rto),
+                      verdict_text(scenario->verdict), rto_text(arena, scenario->rto),
                       rate_back_text(arena, scenario->service),
                       p99_back_text(arena, scenario->service), loss_text(arena, scenario->rpo),
                       scenario->rto != NULL ? activity_text(scenario) : "-");
-        if (scenario->rto != NULL && scenario->rto->only_new_connections)
-            put_indented(out, INDENT, "", "Only new connections waited.");
         if (scenario->flapping != NULL)
             put_indented(out, INDENT, "", scenario->flapping->text);
+        else if (rto_remark(arena, scenario->rto) != NULL)
+            put_indented(out, INDENT, "", rto_remark(arena, scenario->rto));
         EACH (stress, scenario->stresses)
             put_indented(out, INDENT, "", stress->text);
     }
@@ -82,6 +116,7 @@ static void put_summary(const struct certificate *certificate, bool whole, struc
         put_indented(out, 0, "", arena_printf(arena, "%s: %s", page.headline, certificate->reason));
     certificate_line(out, "cluster", page.subject);
     put_promises(arena, &page, out);
+    put_failures(arena, &page, out);
     put_lines(out, page.gaps);
     put_lines(out, page.warnings);
     for (size_t i = page.warnings.count; whole && i < certificate->warnings.count; i++)

@@ -37,15 +37,6 @@ static const struct entry *worst_failure(const struct entries *entries)
 
 /* ---- parts ---- */
 
-static bool is_listed(const struct entries *entries, const struct certificate_part *part)
-{
-    uint64_t hidden = TESTS_WHERE_POSSIBLE;
-
-    EACH (entry, *entries)
-        hidden &= ~entry->aims;
-    return (part->conditions & hidden) == 0;
-}
-
 static bool is_tested(const struct entries *entries, const struct certificate_part *part)
 {
     uint64_t tested = 0;
@@ -98,7 +89,7 @@ static enum gap_cause cause_of(const struct entries *entries, const struct certi
         aimed |= entry->aims;
         left_out |= entry->state == ENTRY_LEFT_OUT ? entry->aims : 0;
     }
-    if ((part->conditions & (aimed | ~unasked)) == 0)
+    if ((part->conditions & (aimed | ~(unasked | TESTS_WHERE_POSSIBLE))) == 0)
         return GAP_OUTSIDE;
     if ((entries->waivers.conditions & part->conditions) != 0)
         return GAP_WAIVED;
@@ -143,8 +134,7 @@ static json_t *parts_json(const struct entries *entries)
     json_t *list = json_array();
 
     for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
-        if (is_listed(entries, part))
-            json_array_append_new(list, part_verdict_json(entries, part));
+        json_array_append_new(list, part_verdict_json(entries, part));
     return list;
 }
 
@@ -203,7 +193,7 @@ static struct gaps find_gaps(struct arena *arena, const struct entries *entries,
     struct gaps gaps = {arena, &entries->waivers, json_array(), json_array(), ""};
 
     for (const struct certificate_part *part = certificate_parts(); part->name != NULL; part++)
-        if (is_listed(entries, part) && !is_tested(entries, part))
+        if (!is_tested(entries, part))
             add_gap(&gaps,
                     (struct certified_gap){.kind = "part",
                                            .name = part->name,

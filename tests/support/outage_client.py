@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: MIT
 """A client that shares no code with Ordeal: a new connection and one commit every 50 ms.
 
-usage: outage_client.py CONNINFO STOP_FILE [total]
+usage: outage_client.py CONNINFO STOP_FILE [total|each]
 
 When STOP_FILE exists, prints the longest time between two acknowledged commits in milliseconds,
-or with `total` the sum of those that exceed a second.
+or with `total` the sum of those that exceed a second. With `each`, it prints the time of day of
+each acknowledged commit instead, in seconds.
 """
 import asyncio
 import os
@@ -28,7 +29,7 @@ async def commit(conninfo, acknowledged):
         pass
 
 
-async def main(conninfo, stop_file, total=None):
+async def main(conninfo, stop_file, mode=None):
     acknowledged, attempts = [], set()
     due = time.monotonic()
     while not os.path.exists(stop_file):
@@ -38,7 +39,11 @@ async def main(conninfo, stop_file, total=None):
         due += INTERVAL_S
         await asyncio.sleep(due - time.monotonic())
     gaps = [b - a for a, b in zip(acknowledged, acknowledged[1:])]
-    print(round(1000 * (sum(gap for gap in gaps if gap > 1) if total else max(gaps))), flush=True)
+    if mode == "each":
+        offset = time.time() - time.monotonic()
+        print(*(at + offset for at in acknowledged), sep="\n", flush=True)
+    else:
+        print(round(1000 * (sum(gap for gap in gaps if gap > 1) if mode else max(gaps))), flush=True)
     os._exit(0)  # attempts that hang on a lost node would never end
 
 

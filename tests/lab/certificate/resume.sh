@@ -64,7 +64,7 @@ says '^INCOMPLETE'
 
 certify 2 "${tiny[@]}" --without swap,oom --without multixact
 certify 0 "${tiny[@]}" --without swap,oom --without multixact,archive
-states '[gap["name"] for gap in c["not_tested"]] == ["swap", "oom", "multixact", "archive", "worst-moment", "drive-failure", "drive-stall", "hung-drive", "flushes"]'
+states '[gap["name"] for gap in c["not_tested"] if gap["cause"] != "outside-profile"] == ["swap", "oom", "multixact", "archive"]'
 expect 0 "$ordeal" report "$certificate/runs/01-storm/"
 says 'not rewritten'
 verify 0 -t "$topology"

@@ -20,7 +20,9 @@ began=$SECONDS
 certify 0
 echo "table: $manager, $archiver: $((SECONDS - began)) s"
 [ $((SECONDS - began)) -le 1200 ] || fail "$manager: more than 20 minutes"
-states '{gap["name"] for gap in c["not_tested"]} == {"worst-moment", "drive-failure", "drive-stall", "hung-drive", "flushes", "archive-rate"}'
+[ "$(wc -l <"$work/out")" -le 40 ] || fail "the first page has more than 40 lines: $(cat "$work/out")"
+states '{gap["name"] for gap in c["not_tested"] if gap["cause"] != "outside-profile"} == {"archive-rate"}'
+states '[row["kind"] for row in c["failures"] if row["scenarios"]] == ["crash", "lost-node", "all-nodes"]'
 states "c['archiver'].startswith('$archiver ')"
 states 'all(one["rto"]["resumed"] and one["rpo"]["transactions"] == 0 for one in s.values() if one["verdict"] == "pass")'
 ! grep 'not judged' "$work/out" || fail "a row does not say when the service was back"
@@ -31,4 +33,4 @@ says 'the cluster is unchanged'
 ! grep -rqF -e "$(on n1 sh -c 'awk 1 /var/lib/ordeal/secrets/*')" -e 'PRIVATE KEY' "$certificate" ||
     fail "the certificate's directory has a secret"
 expect 0 "$ordeal" lab down --name "$lab"
-expect 0 /usr/bin/python3 tests/support/browser.py "$certificate/certificate.html"
+expect 0 env PYTHONPATH=tests/support /usr/bin/python3 -B tests/reports/certificate_pages.py "$certificate"

@@ -29,6 +29,7 @@ case_patroni() {
     states 's["flushes"]["verdict"] == s["disk-hung"]["verdict"] == "left-out"'
     certify_storage 1 --risk-all-data
     says "only Ordeal's undo ended the outage"
+    says '^hung drive +1 +more than [0-9]+ s +no limit '
     states '[p[n]["verdict"] for n in ("drive-failure", "drive-stall", "hung-drive", "flushes")] == ["pass", "pass", "fail", "pass"]'
     states '"writes stalled" in s["disk-stall"]["note"] and "a real cut is not confirmed" in s["flushes"]["note"]'
     verify 1
@@ -48,7 +49,7 @@ case_manual() {
     lab_up
     profile 'disk-stall, disk-hung, disk-vanished, flushes'
     certify_storage 0 --without drive-stall,hung-drive
-    says 'longest RTO .* in disk-'
+    says '^failed drive +1 +[0-9.]+ s ± '
     states 'p["drive-failure"]["verdict"] == p["flushes"]["verdict"] == "pass"'
     verify 0
 }

@@ -124,7 +124,7 @@ strict_overcommit() {
 without_swap() {
     machine swapoff -a
     certify_memory 2 memory-to-swap ,oom
-    says 'memory-to-swap +unsupported'
+    says 'memory-to-swap +skipped'
     certify_memory 0 memory-to-swap
     grep -q 'no swap was available' "$certificate/certificate.html" || fail "the certificate does not say so"
     machine swapon -a

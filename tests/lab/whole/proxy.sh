@@ -32,7 +32,7 @@ case_described() { # F11
     shows 'not found("proxy-routes") and not unchecked("proxy-routes")'
     profile proxy-restart
     certify 0 --profile "$work/profile.yaml" --without swap,oom,multixact,connection-storm,node-kill,archive
-    states 'p["proxy"]["verdict"] == "pass" and "zone" not in p'
+    states 'p["proxy"]["verdict"] == "pass" and p["zone"]["verdict"] == "not-tested"'
     verify 0 -t "$topology"
     says '^the cluster is unchanged'
 

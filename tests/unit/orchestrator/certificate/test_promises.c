@@ -24,8 +24,10 @@ static void setup(void)
     arena = arena_new();
     promise = (struct run_promise){.durability = PROMISE_QUORUM, .failover_ms = 30000};
     items[0] = (struct entry){.name = "kill", .state = ENTRY_PASSED, .tested = ~0U};
-    items[0].promises[PROMISED_DURABILITY] = (struct promise_figure){OUTCOME_KEPT, KNOWN(0), 0};
-    items[0].promises[PROMISED_FAILOVER] = (struct promise_figure){OUTCOME_KEPT, KNOWN(28251), 323};
+    items[0].promises[PROMISED_DURABILITY] =
+        (struct promise_figure){OUTCOME_KEPT, KNOWN(0), 0, false};
+    items[0].promises[PROMISED_FAILOVER] =
+        (struct promise_figure){OUTCOME_KEPT, KNOWN(28251), 323, false};
     entries =
         (struct entries){.count = 1, .items = items, .promise = &promise, .waivers.by = "dba@host"};
 }
@@ -76,7 +78,8 @@ START_TEST(an_untested_promise_needs_its_own_waiver)
     ck_assert_str_eq(json_text(json_array_get(waivers, 0), "by", ""), "dba@host");
     ck_assert_str_eq(json_text(json_array_get(waivers, 0), "reason", ""), "a=b, c");
 
-    items[0].promises[PROMISED_LOGINS] = (struct promise_figure){OUTCOME_BROKEN, KNOWN(12), 0};
+    items[0].promises[PROMISED_LOGINS] =
+        (struct promise_figure){OUTCOME_BROKEN, KNOWN(12), 0, false};
     expect("FAIL", "promise.logins is broken: 12/s in kill");
 }
 END_TEST
@@ -197,6 +200,56 @@ START_TEST(what_can_break_a_promise_comes_first)
 }
 END_TEST
 
+START_TEST(the_worst_failover_is_that_of_a_failure)
+{
+    items[entries.count++] =
+        (struct entry){.name = "storm",
+                       .state = ENTRY_PASSED,
+                       .promises[PROMISED_FAILOVER] = {.value = KNOWN(29000), .resolution = 100}};
+    ck_assert_str_eq(row("failover")->scenario, "kill");
+    ck_assert_str_eq(row("failover")->text,
+                     "28.3 s in kill; 29.0 s in storm, where the primary did not fail");
+}
+END_TEST
+
+static const char *figures_of(size_t count, const struct certified_scenario *scenarios)
+{
+    const struct certificate certificate = {.started = "",
+                                            .expires = "",
+                                            .ordeal = "",
+                                            .cluster.name = "",
+                                            .profile.name = "",
+                                            .verdict = CERTIFIED_FAIL,
+                                            .scenarios = {count, scenarios}};
+    const struct first_page page = first_page_of(arena, &certificate);
+    const char *all = "";
+
+    EACH (line, page.figures)
+        all = arena_printf(arena, "%s %s", all, line->text);
+    return all;
+}
+
+START_TEST(of_several_poor_services_the_worst_is_named)
+{
+    const struct certified_rto rto = {.ms = 1000, .outage = true};
+    const struct service_figures slow = {.rate = "no: 70%",
+                                         .p99 = "no: 900 ms",
+                                         .last_rate_percent = KNOWN(70),
+                                         .last_p99_ms = KNOWN(900)};
+    const struct service_figures few = {.rate = "no: 20%",
+                                        .p99 = "no: 60 ms",
+                                        .last_rate_percent = KNOWN(20),
+                                        .last_p99_ms = KNOWN(60)};
+    const struct certified_scenario scenarios[] = {
+        {.name = "a", .reason = "", .rto = &rto, .service = &slow},
+        {.name = "b", .reason = "", .service = &few}};
+
+    expect_words(figures_of(2, scenarios),
+                 "commit rate not back in 2 scenarios, at worst in b (20%); p99 not back in 2 "
+                 "scenarios, at worst in a (900 ms)");
+}
+END_TEST
+
 START_TEST(a_headline_is_the_worst_of_its_table)
 {
     const struct certified_rto slow = {.ms = 28251, .resolution_ms = 323, .outage = true};
@@ -207,18 +260,8 @@ START_TEST(a_headline_is_the_worst_of_its_table)
     const struct certified_scenario scenarios[] = {
         {.name = "a", .reason = "", .rto = &slow, .service = &soon},
         {.name = "b", .reason = "", .service = &late}};
-    const struct certificate certificate = {.started = "",
-                                            .expires = "",
-                                            .ordeal = "",
-                                            .cluster.name = "",
-                                            .profile.name = "",
-                                            .verdict = CERTIFIED_FAIL,
-                                            .scenarios = {2, scenarios}};
-    const struct first_page page = first_page_of(arena, &certificate);
-    const char *all = "";
+    const char *all = figures_of(2, scenarios);
 
-    EACH (line, page.figures)
-        all = arena_printf(arena, "%s %s", all, line->text);
     expect_words(all, "commit rate back after 31.7 s in b; p99 back after 12.9 s in a");
     expect_words(all, "28.3 s in a");
     ck_assert_str_eq(resolution_text(arena, 323), "0.4 s");
@@ -229,4 +272,5 @@ TEST_MAIN("promises", 120, setup, teardown, an_untested_promise_needs_its_own_wa
           the_outage_of_the_archive_needs_a_stated_rate,
           leaving_out_a_scenario_never_keeps_a_promise,
           a_run_is_held_against_the_promise_and_not_its_own_limit,
-          what_can_break_a_promise_comes_first, a_headline_is_the_worst_of_its_table)
+          what_can_break_a_promise_comes_first, the_worst_failover_is_that_of_a_failure,
+          of_several_poor_services_the_worst_is_named, a_headline_is_the_worst_of_its_table)
