@@ -82,7 +82,7 @@ static void put_failure(const struct sheet *sheet, const struct failure_cells *c
 
     page_printf(sheet->out,
                 "<tbody id=\"%s\" class=\"%s\"><tr><th scope=\"row\">%s<td class=\"number\">%s"
-                "<td><b class=\"%s\">%s</b>",
+                "<td><strong class=\"%s\">%s</strong>",
                 failure_kind_words[row->kind], row->scenarios.count == 0 ? "untested" : "",
                 cells->name, cells->outages, stuck ? "fail" : "", cells->rto);
     if (row->scenario != NULL) {
@@ -90,7 +90,7 @@ static void put_failure(const struct sheet *sheet, const struct failure_cells *c
         put_name(sheet, row->scenario);
         page_printf(sheet->out, "</span>");
     }
-    page_printf(sheet->out, "<td>%s<td><b class=\"%s\">%s</b>\n", cells->allowed,
+    page_printf(sheet->out, "<td>%s<td><strong class=\"%s\">%s</strong>\n", cells->allowed,
                 lost ? "fail" : "", cells->rpo);
     if (cells->remark != NULL)
         page_printf(sheet->out, "<tr class=\"remark\"><td><td><td colspan=\"3\" class=\"%s\">%s\n",
@@ -105,7 +105,8 @@ static void put_failures(const struct sheet *sheet, const struct first_page *pag
 {
     page_printf(sheet->out,
                 "<div class=\"scroll\"><table id=\"failures\">\n<thead><tr><th><th>"
-                "<th colspan=\"2\"><b>RTO</b>, the time without writes<th><b>RPO</b>, the data lost"
+                "<th colspan=\"2\"><strong>RTO</strong>, the time without "
+                "writes<th><strong>RPO</strong>, the data lost"
                 "<tr><th>Failure<th class=\"number\">Outages<th>Worst measured<th>Settings allow"
                 "<th>Acknowledged commits</thead>\n");
     EACH (cells, page->failures)

@@ -252,7 +252,8 @@ END_TEST
 
 START_TEST(a_headline_is_the_worst_of_its_table)
 {
-    const struct certified_rto slow = {.ms = 28251, .resolution_ms = 323, .outage = true};
+    const struct certified_rto slow = {
+        .ms = 28251, .resolution_ms = 323, .outage = true, .resumed = true};
     const struct service_figures soon = {
         .rate_ms = KNOWN(100), .p99_ms = KNOWN(12900), .rate = "0.1 s", .p99 = "12.9 s"};
     const struct service_figures late = {
