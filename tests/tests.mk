@@ -8,6 +8,7 @@
 # make check-full     run every test with all of its cases, lint all files
 # make check-versions test failover, restore and MultiXacts on PostgreSQL 13 to 18, smoke on 13 and 18
 # make defects        show known defects of PostgreSQL and Patroni on labs; accepts CASES=
+# make configurations measure published Patroni settings on labs; writes docs/measured-configurations.md
 # make coverage       run the fast tests, and print the share of executed lines by directory
 # make lint           lint all files (tests/lint/run --changed lints only the changed files)
 # make lint-advance   lint what CI would, and record HEAD as the commit that CI compares with
@@ -28,7 +29,7 @@
 T :=
 
 .PHONY: unit check check-full coverage check-versions lint lint-tools lint-advance actionlint suite-setup \
-	release-check soak bench vm defects mutate selected-programs test-programs bench-programs
+	release-check soak bench vm defects configurations mutate selected-programs test-programs bench-programs
 
 # ---- test programs ----
 
@@ -225,6 +226,11 @@ defects: patroni
 	@PACKAGES="$(PACKAGES_TEST)" scripts/install-packages
 	@$(MAKE) $(JOBS) --silent --no-print-directory all
 	@tests/defects/run $(BUILD) $(CASES)
+
+# Runs that are already in that directory are not repeated.
+configurations: patroni postgresql-18
+	@$(MAKE) $(JOBS) --silent --no-print-directory all
+	@POSTGRES_VERSION=18 tests/configurations/measure.py $(BUILD)/ordeal $(BUILD)/configurations
 
 # a mutant is compiled without the optimiser, which takes longer than its tests
 mutate: deps
