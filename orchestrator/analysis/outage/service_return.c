@@ -72,7 +72,8 @@ static struct periods quiet_periods(const struct outage *outage, const struct in
     return periods_without(&all, &disturbed);
 }
 
-int64_t service_p99_limit_ns(int64_t usual_ns)
+/* The p99 that counts as normal unless one is promised. */
+static int64_t service_p99_limit_ns(int64_t usual_ns)
 {
     return MAX(SLOWER * usual_ns, usual_ns + NOTICEABLE_MS * NS_PER_MS);
 }

@@ -26,8 +26,6 @@ struct service_return {
  * measured although the rest is unknown.
  */
 const struct service_return *service_return_of(struct analysis *analysis);
-/* The p99 that counts as normal unless one is promised. */
-int64_t service_p99_limit_ns(int64_t usual_ns);
 
 /* All poor time after the first fault in which writes were answered, by the baseline's limits. */
 struct brownout {
