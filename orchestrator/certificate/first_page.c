@@ -303,9 +303,10 @@ static void add_figures(struct making *self)
     add_tested(self);
     add_longest(self);
     add_recovery(self);
+    add_notes(self);
     EACH (row, rows)
         add_figure(self, "drives", arena_printf(self->arena, "%s: %s", row->label, row->text));
-    add_notes(self);
+    self->page.drive_lines = rows.count;
 }
 
 struct first_page first_page_of(struct arena *arena, const struct certificate *certificate)

@@ -34,6 +34,7 @@ struct first_page {
     struct page_lines gaps;     /* what failed, was waived or was not tested */
     struct page_lines warnings; /* the first ones of the certificate */
     struct page_lines figures;
+    size_t drive_lines; /* the last of the figures, for which one screen has no room */
 };
 
 struct first_page first_page_of(struct arena *arena, const struct certificate *certificate);

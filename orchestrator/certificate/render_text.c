@@ -123,7 +123,8 @@ static void put_summary(const struct certificate *certificate, bool whole, struc
         certificate_line(out, "warning", certificate->warnings.items[i]);
     if (!whole && more > 0)
         certificate_line(out, "", arena_printf(arena, CERTIFICATE_HTML " has %zu more", more));
-    put_lines(out, page.figures);
+    put_lines(out, (struct page_lines){page.figures.count - (whole ? 0 : page.drive_lines),
+                                       page.figures.items});
     if (whole)
         put_scenarios(arena, certificate, out);
 }

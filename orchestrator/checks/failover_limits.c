@@ -7,6 +7,9 @@
  * back. Under `stall`, a commit fails the check if those nodes were still seen down after it, and
  * makes it inconclusive if it came more than 2.5 s before their return.
  *
+ * A fault that is held until a failover, and gets none, ends when Ordeal gives up. Its outages then
+ * count together, and one that lasted until the undo has no known length.
+ *
  * After a failover or an outage, the workload clients that committed before must commit again
  * within the length of the outage plus 2 s. None is a failure; only some is inconclusive.
  *
@@ -15,6 +18,7 @@
  * more than one period.
  */
 #include <inttypes.h>
+#include <math.h>
 
 #include "faults/fault.h"
 #include "lib/base/clock.h"
@@ -253,6 +257,38 @@ static void judge_bound(struct failover *f, const struct incident *incident)
                     undecided_text(f, &incident->gap, range));
 }
 
+/* On a full volume, writes come and go, so that no single outage need reach the limit. */
+static void judge_unanswered(struct failover *f, const struct injected *fault)
+{
+    const struct incident *last = NULL;
+    double least_ns = 0;
+    size_t count = 0;
+
+    EACH (item, f->incidents) {
+        if (!failover_is_outage(f, item) || item->gap.begin_ns >= fault->held_ns ||
+            item->gap.end_ns <= fault->f0_ns || stalls_touch(&f->stalls, &item->gap))
+            continue;
+        const struct interval range = failover_judged(f, item);
+        if (item->failover || against_max(f, range) != LIMIT_MET)
+            return; /* judge_bound() has decided */
+        least_ns += range.low;
+        count++;
+        last = item;
+    }
+    if (least_ns > (double) f->max_ns) {
+        note_judged(f, (int64_t) least_ns, (struct interval){least_ns, least_ns});
+        reasons_add(&f->wrong,
+                    "%zu outages add up to more than %.0f s, and there was no failover until "
+                    "Ordeal undid %s",
+                    count, floor(least_ns / NS_PER_SECOND), fault->fault);
+    } else if (last != NULL && waited_for_undo(fault, &last->gap)) {
+        reasons_add(&f->doubtful,
+                    "there was no failover, and Ordeal undid %s before the outage could reach the "
+                    "limit",
+                    fault->fault);
+    }
+}
+
 /* A short gap beside the outage decides nothing. */
 static bool decides(const struct failover *f, const struct incident *incident)
 {
@@ -412,6 +448,10 @@ void failover_judge_limits(struct failover *f)
         judge_workload(f, &f->incidents.items[i]);
         judge_bound(f, &f->incidents.items[i]);
     }
+    EACH (fault, *f->faults)
+        if (f->max_ns != 0 && step_ends(f->record, fault->step)->awaits_failover &&
+            !incidents_followed(&f->incidents, fault))
+            judge_unanswered(f, fault);
     EACH (item, f->connections)
         if (failover_requires(f, item) && !repeats_a_reason(f, item))
             judge_connections(f, item);

@@ -109,9 +109,21 @@ START_TEST(the_undo_does_not_pass_a_hung_drive)
     expect_entry(ENTRY_PASSED, TESTS_HUNG_DRIVE);
     plant("disk.freeze", false, 6700);
     set_in_step("until-failover", json_true());
-    expect_entry(ENTRY_PASSED, 0);
+    expect_words(expect_entry(ENTRY_INCONCLUSIVE, 0).reason, "before the outage could reach");
     run_param(run, "failover-time", "max", 1000);
     expect_words(expect_entry(ENTRY_FAILED, TESTS_HUNG_DRIVE).reason, "only Ordeal's undo");
+}
+END_TEST
+
+/* Writes stop from 5 to 6.8 s, and again from 7.2 to 8.7 s. */
+START_TEST(the_outages_of_a_full_volume_count_together)
+{
+    plant("disk.fill", false, 9000);
+    set_in_step("until-failover", json_true());
+    run_fail(run, &(struct run_failure){7200, 8700});
+    expect_entry(ENTRY_PASSED, 0);
+    run_param(run, "failover-time", "max", 2500);
+    expect_words(expect_entry(ENTRY_FAILED, 0).reason, "2 outages add up to more than 3 s");
 }
 END_TEST
 
@@ -203,5 +215,6 @@ END_TEST
 TEST_MAIN("storage parts", 120, setup, teardown, only_the_primarys_drive_counts,
           the_wal_volume_does_not_stand_for_the_data_volume,
           new_connections_may_return_after_the_undo, a_stall_is_long_and_says_whether_reads_stalled,
-          the_undo_does_not_pass_a_hung_drive, a_reset_without_a_failover_passes_no_lost_drive,
+          the_undo_does_not_pass_a_hung_drive, the_outages_of_a_full_volume_count_together,
+          a_reset_without_a_failover_passes_no_lost_drive,
           the_counters_confirm_only_a_cut_that_every_drive_has_seen)
