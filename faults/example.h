@@ -46,7 +46,16 @@ enum fault_destroys {
     DESTROYS_DATA,   /* the node must be rebuilt */
 };
 
-/* The example on the fault's page. It takes effect on the default lab under a write load. */
+/* Sentences for `ordeal faults NAME`, beyond what the rest of the descriptor says. */
+struct fault_manual {
+    const char *effect, *
+        requires, *
+                undo;     /* each may be NULL */
+    const char *verified; /* how observe() tells that it has taken effect */
+    const char *models;   /* real failures, as a list without a full stop */
+};
+
+/* The example of `ordeal faults NAME`. It takes effect on the default lab under a write load. */
 struct fault_example {
     const char *target; /* n1 is the primary, n3 a standby, c1 the client node */
     const char *with;   /* "KEY=VALUE KEY=VALUE" as for `ordeal inject --with`; NULL: none */

@@ -93,7 +93,7 @@ struct fault {
     /* On one node. It decides which nodes must consent, and what a run must prove first. */
     enum fault_cost cost;
     unsigned paths; /* enum fault_paths; the application's data or the archive go with their cost */
-    const char *application_data; /* how it can come to that cost; docs/safety.md has each */
+    const char *application_data; /* how it can come to that cost */
     const char *excludes; /* group: two active faults of one group on one target are refused */
     const char *secret;   /* member of its record that may hold one, and so stays on the node */
     const struct param *params; /* FAULT_TABLES sets these three */
@@ -104,6 +104,7 @@ struct fault {
     const struct fault_metrics *metrics; /* NULL: reports show none */
     const struct fault_plot *plots;      /* likewise */
     const struct fault_ramp *ramps;      /* NULL: none */
+    struct fault_manual manual;
     struct fault_example example;
     unsigned needs; /* enum fault_needs */
     enum fault_destroys destroys;
@@ -157,8 +158,7 @@ struct fault {
     enum fault_failure (*failure)(const struct fault_params *params);
     /* Optional and pure: with these parameters it costs nothing. */
     bool (*is_harmless)(const struct fault_params *params);
-    /* Optional and pure: with these parameters it can leave the archive a gap that no undo closes.
-     */
+    /* Optional and pure: with these parameters it can leave a lasting gap in the archive. */
     bool (*leaves_gap)(const struct fault_params *params);
     /* Optional and pure: enum fault_impact, or-ed. See fault_impact(). */
     unsigned (*impact)(const struct fault_params *params);

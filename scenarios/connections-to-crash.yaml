@@ -2,7 +2,7 @@
 # Sessions grow until memory runs out. A protected server refuses further memory and stays up. On
 # any other, the kernel kills one backend, and the server terminates all sessions. No acknowledged
 # commit may be lost. `fill` is the only size to set: it must exceed the server's memory plus swap.
-# Raise `for` on a very large server (docs/measurements.md).
+# Raise `for` on a very large server: it fills about 64 GiB.
 schema: ordeal/scenario-1
 title: Grow idle connections until the server refuses memory or crashes
 description: Sessions fill the memory and then the swap, which usually ends in an OOM kill.

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: MIT
 # Sessions grow, as they do with caches and prepared statements, until the server swaps. Then half
 # of them disconnect. `fill` is the only size to set: the share of the server's memory limit that
-# all sessions hold in the end. Raise `for` on a very large server (scenarios/README.md).
+# all sessions hold in the end. Raise `for` to fill more than 64 GiB. To find how many ordinary
+# sessions your server holds, remove `fill` and raise `connections`.
 schema: ordeal/scenario-1
 title: Grow idle connections until the server swaps; no failover may follow
 workload: { kind: ledger, clients: 8, rate: 300/s, rows: 2 }

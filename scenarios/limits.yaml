@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: MIT
-# Raises each stress in steps until the server gives way, which can crash it (docs/limits.md).
+# Raises each stress in steps until the server gives way, which can crash it (docs/tuning.md).
 schema: ordeal/profile-1
 title: Limits of the server
 scenarios:

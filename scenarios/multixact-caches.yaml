@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # A short version of multixact-contention, followed by subtransactions on more pages than the server
 # caches. Use it to compare servers: PostgreSQL 17 and later can be given more buffers for both
-# (docs/how-to/compare-configurations.md).
+# (docs/tuning.md).
 schema: ordeal/scenario-1
 title: Overflow the MultiXact and subtransaction caches
 workload: { kind: ledger, clients: 4, rate: 50/s }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # A minor upgrade, during which the members run different versions. The action `upgrade` must give
-# the node in ORDEAL_NODE its new programs, and restart PostgreSQL there (docs/upgrades.md).
+# the node in ORDEAL_NODE its new programs, and restart PostgreSQL there (docs/actions.md).
 schema: ordeal/scenario-1
 title: Upgrade one member after the other under load; each must replay
 workload: { kind: ledger, clients: 8, rate: 200/s, rows: 2 }

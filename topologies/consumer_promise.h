@@ -16,12 +16,14 @@ struct consumer_promise {
 
 /* Its keys under `promise`, for a table whose FIELD(key, type, member, ...) finds `consumers`. */
 #define CONSUMER_PROMISE_FIELDS(FIELD)                                                             \
-    FIELD("slots", YAML_CHOICE, consumers.slots, .choices = "none|native|patroni"),                \
-        FIELD("allow-phantoms", YAML_BOOLEAN, consumers.phantoms),                                 \
+    FIELD("slots", YAML_CHOICE, consumers.slots, .choices = "none|native|patroni",                 \
+          .help = "how a logical slot survives a failover; change-stream needs this"),             \
+        FIELD("allow-phantoms", YAML_BOOLEAN, consumers.phantoms,                                  \
+              .help = "yes lets a consumer get a transaction that a failover loses"),              \
         FIELD("stream-delay", YAML_DURATION, consumers.stream_delay_ms, .minimum = 1,              \
-              .maximum = 86400000),                                                                \
+              .maximum = 86400000, .help = "longest time from a commit to its delivery"),          \
         FIELD("staleness", YAML_DURATION, consumers.staleness_ms, .minimum = 0,                    \
-              .maximum = 3600000)
+              .maximum = 3600000, .help = "longest time for which a read may miss a commit")
 
 static inline bool promises_slots(const struct consumer_promise *promise, const char *word)
 {

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # Like lab-quorum-17.yaml, with larger MultiXact and subtransaction caches, which older versions
-# cannot configure. Use it to compare the two labs (docs/how-to/compare-configurations.md).
+# cannot configure. Use it to compare the two labs (docs/tuning.md).
 schema: ordeal/lab-1
 name: caches-17
 

@@ -72,8 +72,10 @@ void prometheus_server_read(struct prometheus_server *server, const struct yaml_
 
 const struct yaml_field topology_prometheus_fields[] = {
     PROMETHEUS_SERVER_FIELDS(KEY),
-    KEY("labels", YAML_NODE, labels),
-    KEY("alert-within", YAML_DURATION, alert_within_ms, .minimum = 1000, .maximum = 3600000),
+    KEY("labels", YAML_NODE, labels,
+        .help = "an alert must have all of these, each with a value or a list of alternatives"),
+    KEY("alert-within", YAML_DURATION, alert_within_ms, .minimum = 1000, .maximum = 3600000,
+        .help = "time that an alert may take, unless a step states another; default 5m"),
     {.type = YAML_END},
 };
 

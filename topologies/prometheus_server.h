@@ -12,9 +12,13 @@ struct prometheus_server {
 
 /* Its keys, for a table whose FIELD(key, type, member, ...) finds `server`. */
 #define PROMETHEUS_SERVER_FIELDS(FIELD)                                                            \
-    FIELD("url", YAML_TEXT, server.url, .required = true),                                         \
-        FIELD("token-file", YAML_TEXT, server.token_file), FIELD("user", YAML_TEXT, server.user),  \
-        FIELD("password-file", YAML_TEXT, server.password_file), FIELD("ca", YAML_TEXT, server.ca)
+    FIELD("url", YAML_TEXT, server.url, .required = true, .help = "base URL of Prometheus"),       \
+        FIELD("token-file", YAML_TEXT, server.token_file,                                          \
+              .help = "a bearer token, with mode 600; paths are relative to this file"),           \
+        FIELD("user", YAML_TEXT, server.user, .help = "for basic authentication"),                 \
+        FIELD("password-file", YAML_TEXT, server.password_file,                                    \
+              .help = "that user's password, with mode 600"),                                      \
+        FIELD("ca", YAML_TEXT, server.ca, .help = "the only CA to trust; default the system's")
 
 /* After that table has been read. Relative paths count from the directory of `file`. */
 void prometheus_server_read(struct prometheus_server *server, const struct yaml_node *mapping,

@@ -15,11 +15,12 @@ struct file {
     {.name = key, .type = YAML_TEXT, .offset = offsetof(struct redfish, member), __VA_ARGS__}
 
 static const struct yaml_field node_fields[] = {
-    KEY("name", name, .required = true),
-    KEY("system", system, .required = true),
-    KEY("user", user, .required = true),
-    KEY("password-file", password_file, .required = true),
-    KEY("ca", ca),
+    KEY("name", name, .required = true, .help = "as in the topology"),
+    KEY("system", system, .required = true, .help = "its URL, which /redfish/v1/Systems lists"),
+    KEY("user", user, .required = true, .help = "the BMC's user"),
+    KEY("password-file", password_file, .required = true, .help = "readable only by its owner"),
+    KEY("ca", ca,
+        .help = "a CA or the BMC's own certificate; default the system's. It is always verified"),
     {.type = YAML_END},
 };
 
@@ -33,7 +34,8 @@ const struct yaml_field redfish_file_fields[] = {
      .fields = node_fields,
      .list = true,
      .required = true,
-     .offset = offsetof(struct file, nodes)},
+     .offset = offsetof(struct file, nodes),
+     .help = "one for each host"},
     {.type = YAML_END},
 };
 

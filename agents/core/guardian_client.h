@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The agent's two ways to its guardian (protocol: docs/protocol.md).
+ * The agent's two ways to its guardian (protocol: agents/guardian/README.md).
  *
  * Jobs talk to it on a connection of their own and wait for each answer. The agent's poll loop
  * keeps one connection that never blocks: it renews leases and hears of every change, so that the

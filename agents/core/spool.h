@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The spool of a run: a folder of files below the state folder, with one folder in it for ledgers
- * (docs/protocol.md).
+ * (agents/guardian/README.md).
  */
 #ifndef ORDEAL_AGENTS_SPOOL_H
 #define ORDEAL_AGENTS_SPOOL_H

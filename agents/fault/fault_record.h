@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The record of a fault as it stands in the journal: all that a fresh process needs to observe and
- * undo it (docs/protocol.md). Earlier releases wrote such records too, and an undo must not fail
- * for a member that it does not need, so the context is read leniently.
+ * undo it (agents/guardian/README.md). Earlier releases wrote such records too, and an undo must
+ * not fail for a member that it does not need, so the context is read leniently.
  */
 #ifndef ORDEAL_AGENTS_FAULT_RECORD_H
 #define ORDEAL_AGENTS_FAULT_RECORD_H

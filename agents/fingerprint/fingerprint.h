@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * What a fault could leave behind on a node, read from the kernel and from PostgreSQL: taken before
- * and after a run and compared item by item (docs/residue.md; the comparison is
+ * and after a run and compared item by item (docs/recover.md; the comparison is
  * orchestrator/residue/residue.c).
  *
  * A section is an object of items. The key of an item says what it is and stays the same over

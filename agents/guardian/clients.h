@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * The guardian's socket: the agent and its injectors ask, one request at a time a connection
- * (docs/protocol.md, "Guardian protocol").
+ * (agents/guardian/README.md).
  */
 #ifndef ORDEAL_AGENTS_GUARDIAN_CLIENTS_H
 #define ORDEAL_AGENTS_GUARDIAN_CLIENTS_H

@@ -9,7 +9,7 @@
  * memory and never waits for a disk.
  *
  * Everything happens in one poll loop: each module adds what it waits for to `struct watches` and
- * is called back; see guardian.c. The protocol that agents speak is in docs/protocol.md.
+ * is called back; see guardian.c. The protocol that agents speak is in agents/guardian/README.md.
  */
 #ifndef ORDEAL_AGENTS_GUARDIAN_GUARDIAN_H
 #define ORDEAL_AGENTS_GUARDIAN_GUARDIAN_H

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * A file of samples: NDJSON, one sample a line, gaps marked (docs/run-directory.md, "Samples").
+ * A file of samples: NDJSON, one sample a line, gaps marked (orchestrator/record/README.md).
  *
  * Samples go into memory; a thread of its own writes them, so that a slow disk delays no sample.
  * When the memory is full or the file cannot be written, samples are lost, and the next one that

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Folding rows of ordeal.journal, sorted by client and sequence, into a present set
- * (docs/run-directory.md, "present-NODE.tokens"). Pure: rows go in, text comes out.
+ * (orchestrator/record/README.md). Pure: rows go in, text comes out.
  *
  * A token is whole when its rows are exactly 1 to `rows`, each once and each with the digest of its
  * content. Neighbouring whole tokens become one "range" line, every other token an "odd" line.

@@ -210,6 +210,14 @@ const struct fault fault_archive_backup = {
     .excludes = "base-backup",
     FAULT_TABLES,
     .paths = PATHS_ARCHIVE,
+    .manual = {.effect = "The archiver starts a base backup, and gets SIGKILL once it has read "
+                         "`after` bytes. The check restore with `from: latest` shows whether the "
+                         "incomplete backup is taken for a valid one.",
+               .verified =
+                   "It is partial if the archiver exits first, or has not read that much in time.",
+               .undo = "Uploaded files stay in the archive. Remove them with `wal-g delete "
+                       "garbage`; pgBackRest does so at its next backup.",
+               .models = "an OOM kill, a restart of the backup service, a job's time limit"},
     .example = {.target = "n1", .hold_ms = 5000},
     .needs = NEEDS_ARCHIVE,
     .supported = supported,

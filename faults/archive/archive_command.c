@@ -188,6 +188,13 @@ const struct fault fault_archive_command = {
     .excludes = "postgres-settings",
     .secret = "settings", /* an archive_command may have the store's key in it */
     FAULT_TABLES,
+    .manual = {.effect = "The fault replaces archive_command. While that fails or hangs, the "
+                         "server keeps all WAL. With empty and cut, the original command gets a "
+                         "truncated file, so it must use %p.",
+               .verified = "It is partial until a WAL segment has been completed.",
+               .requires = "archive_mode = on, ALTER SYSTEM, and no archive_library.",
+               .undo = "As for postgres.settings. After lie, empty or cut, take a base backup.",
+               .models = "a full bucket, an expired key, a script that drops the exit status"},
     .example = {.target = "n1", .with = "kind=fail", .hold_ms = 12000},
     .needs = NEEDS_ARCHIVE | NEEDS_WRITE_LOAD,
     .supported = supported,

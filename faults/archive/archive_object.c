@@ -517,6 +517,14 @@ const struct fault fault_archive_object = {
     .application_data = "removes or damages an object of the archive until the undo restores it",
     .excludes = "archive-object",
     FAULT_TABLES,
+    .manual = {.effect = "The cluster is not affected. The fault tests whether your monitoring or "
+                         "a restore detects the damage.",
+               .verified = "Ordeal reads the object back.",
+               .requires = "The target must see the archive as a directory, or have the bucket's "
+                           "key in the archiver's configuration file, without WALG_S3_SSE_C. With "
+                           "WAL-G, it also needs that program.",
+               .undo = "The object is restored from a copy beside it, NAME.ordeal-*.",
+               .models = "a bucket's lifecycle rule, an interrupted upload, bit rot"},
     .example = {.target = "c1", .with = "object=segment kind=missing", .hold_ms = 2000},
     .needs = NEEDS_ARCHIVE,
     .supported = supported,

@@ -252,6 +252,15 @@ const struct fault fault_archive_store = {
     .params_key = "asked",
     .limitation = "only the server's WAL archiving uses the faulty object storage; base backups "
                   "and restores are not affected",
+    .manual =
+        {.effect = "Environment variables route archive_command through a proxy on the node, which "
+                   "disturbs a share of the requests. `kind: slow` needs delay or rate.",
+         .verified =
+             "It is partial until a request was affected, which takes a completed WAL segment.",
+         .requires = "As for archive.command, and the S3 address in the archiver's configuration "
+                     "file, without WALG_S3_SSE_C. It is refused in containers.",
+         .undo = "The command is restored, and archivers that still use the proxy are killed.",
+         .models = "a provider's throttling, changed permissions, a saturated link"},
     .example = {.target = "n1", .with = "kind=error share=50%", .hold_ms = 12000},
     .needs = NEEDS_ARCHIVE | NEEDS_BUCKET | NEEDS_WRITE_LOAD,
     .tests = {.quick = "kind=error"},

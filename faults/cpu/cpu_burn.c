@@ -159,6 +159,11 @@ const struct fault fault_cpu_burn = {
              "another",
     .excludes = "cpu-burn",
     FAULT_TABLES,
+    .manual = {.effect =
+                   "The workers count against a container's CPU limit only with `scope: server`.",
+               .verified = "It is active when all workers get CPU time.",
+               .requires = "With `scope: server`, as for cpu.limit.",
+               .models = "backup compression, a runaway monitoring agent, a bad query plan"},
     .example = {.target = "n3", .hold_ms = 3000},
     .tests = {.single_server = "workers=2", .minimal = "workers=1"},
     .supported = supported,

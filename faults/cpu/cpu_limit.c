@@ -173,6 +173,11 @@ const struct fault fault_cpu_limit = {
              "another",
     .excludes = "cpu-limit",
     FAULT_TABLES,
+    .manual = {.effect = "At 20% of a CPU, the server runs for 20 ms and stalls for 80 ms, even "
+                         "while it holds a lock.",
+               .verified = "It is partial if the server never reaches the quota.",
+               .requires = "PostgreSQL in its own cgroup, with the cpu controller.",
+               .models = "an outdated CPUQuota= or container limit, exhausted CPU credits"},
     .example = {.target = "n1", .with = "cpu=20%", .hold_ms = 3000},
     .needs = NEEDS_CPU_LOAD,
     .tests = {.quick = "cpu=1%", .single_server = "cpu=5%"},

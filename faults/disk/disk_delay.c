@@ -193,6 +193,14 @@ const struct fault fault_disk_delay = {
     .limitation = "the disk delay is the same for every operation and does not limit how many run "
                   "at once; a degraded drive has a long tail of latencies and less throughput",
     .metrics = &metrics,
+    .manual =
+        {.effect =
+             "Device-mapper holds each chosen operation back. Reads from the page cache are not "
+             "delayed. Short delays come out longer, because the kernel counts timer ticks.",
+         .verified = "It is active when direct operations take at least 90% of the delay.",
+         .requires =
+             "The kernel module dm-delay. Only drives with a volatile write cache get flushes.",
+         .models = "an NVMe drive that throttles when hot, congested network storage"},
     .example = {.target = "n3", .with = "delay=20ms", .hold_ms = 3000},
     .needs = NEEDS_DEVICE_MAPPER,
     .supported = supported,

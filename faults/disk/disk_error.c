@@ -211,6 +211,15 @@ const struct fault fault_disk_error = {
     FAULT_TABLES,
     .limitation = "the disk errors affect every block, and the volume is mounted again afterwards; "
                   "single bad blocks and a server that runs on after a failed write are not tested",
+    .manual = {.effect = "Buffered writes fail when they are synced. PostgreSQL then panics, XFS "
+                         "shuts down, and ext4 becomes read-only.",
+               .verified = "It is active when a direct write or read fails.",
+               .requires = "As for disk.shutdown, and the kernel module dm-flakey. ext4 must not "
+                           "have errors=panic. `operations: reads` needs Linux 6.4.",
+               .undo = "The table is restored, and the volume is mounted again, since the page "
+                       "cache may hold data that the disk never got. If another program has "
+                       "replaced the table, mount it again yourself.",
+               .models = "a worn-out drive that becomes read-only, a full thin pool"},
     .example = {.target = "n3", .hold_ms = 3000},
     .needs = NEEDS_DEVICE_MAPPER,
     .destroys = DESTROYS_SERVER,

@@ -422,6 +422,17 @@ const struct fault fault_disk_fill = {
              "crash recovery or failover",
     .excludes = "disk",
     FAULT_TABLES,
+    .manual =
+        {.effect = "The fault allocates files in pgsql_tmp.ordeal-UID at the top of the volume, "
+                   "once. Writes to tables then fail with SQLSTATE 53100. The server panics when "
+                   "it needs a new WAL segment, which may never happen while it recycles segments; "
+                   "disk-full-wal uses those up first.",
+         .verified = "It is partial if the margin was not reached within 30 s, or if space is free "
+                     "again before the undo.",
+         .requires = "With `of: inodes`, it must be able to use them up in 40 s.",
+         .undo =
+             "The files are removed, which takes up to 40 s for inodes. PostgreSQL is not started.",
+         .models = "an abandoned slot, a failing archiver, dumps on the database volume"},
     .example = {.target = "n3", .with = "leave=16MiB", .hold_ms = 3000},
     .tests = {.quick = ""},
     .supported = supported,

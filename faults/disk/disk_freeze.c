@@ -163,6 +163,16 @@ const struct fault fault_disk_freeze = {
              "primary",
     .excludes = "disk",
     FAULT_TABLES,
+    .manual =
+        {.effect =
+             "The kernel freezes the file system. PostgreSQL accepts connections and answers "
+             "reads, but commits hang, and a waiting process cannot be killed. With `reads: yes`, "
+             "a device-mapper device is suspended too, so that reads outside the page cache hang.",
+         .verified = "It is active when a test write has blocked for 200 ms, and on a suspended "
+                     "device a read too.",
+         .requires =
+             "XFS, ext4, ext3, btrfs or f2fs, neither the root file system nor already frozen.",
+         .models = "hung NVMe firmware, a controller reset, a slow snapshot"},
     .example = {.target = "n3", .hold_ms = 3000},
     .supported = supported,
     .touches = touches,

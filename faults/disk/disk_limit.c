@@ -181,6 +181,13 @@ const struct fault fault_disk_limit = {
         "the disk limit caps operations or bytes per second and adds no latency: each permitted "
         "operation or flush takes as long as before, without the network delay of remote storage",
     .metrics = &metrics,
+    .manual = {.effect = "The kernel throttles the reads and synced writes of PostgreSQL's cgroup. "
+                         "On cgroup v1, background writeback is not limited. Give at least one "
+                         "limit; an existing lower one is kept.",
+               .verified = "It is active when PostgreSQL has used at least half of any one limit.",
+               .requires = "PostgreSQL in its own cgroup, with the blkio or io controller, and a "
+                           "volume on a block device.",
+               .models = "a move from local NVMe to network storage, exhausted burst credits"},
     .example = {.target = "n1", .with = "write-iops=20", .hold_ms = 5000},
     .needs = NEEDS_WRITE_LOAD,
     .tests = {.quick = "write-iops=5", .minimal = "read-iops=1000"},

@@ -74,6 +74,17 @@ const struct fault fault_disk_shutdown = {
     .application_data = DISK_FAILURE_DATA,
     .excludes = "disk",
     FAULT_TABLES,
+    .manual = {.effect =
+                   "The kernel shuts the file system down without flushing its log. PostgreSQL "
+                   "panics at the next commit. If the WAL is on another volume, new connections "
+                   "fail at once, but established sessions may go on committing.",
+               .verified = "The node tries to open and sync the volume's directory.",
+               .requires = "A whole XFS or ext4 file system other than the root, with no mount "
+                           "below it and no second mount. The agent must be in the host's mount "
+                           "namespace, and no other process may hold the volume.",
+               .undo = "PostgreSQL is killed, and the volume is mounted again. Any other process "
+                       "that holds it is named and awaited.",
+               .models = "a failed NVMe drive, a forcibly detached volume"},
     .example = {.target = "n3", .hold_ms = 3000},
     .destroys = DESTROYS_SERVER,
     .supported = supported,

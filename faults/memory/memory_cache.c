@@ -143,6 +143,13 @@ const struct fault fault_memory_cache = {
     .loses = "the page cache, so PostgreSQL reads more from disk",
     .excludes = "memory",
     FAULT_TABLES,
+    .manual = {.effect =
+                   "Whenever the clean page cache exceeds keep, the fault lowers the cgroup's "
+                   "limit until half of that is left. The first time can take minutes on a large "
+                   "host. A memory.oom that follows then kills without that delay. The server "
+                   "risks an OOM kill only if it allocates half of keep in such a moment.",
+               .verified = "It is active while the cache is at most twice keep.",
+               .models = "a backup that displaces the database from the cache"},
     .example = {.target = "n3", .with = "keep=128MiB", .hold_ms = 3000},
     .needs = NEEDS_MEMORY_CGROUP,
     .supported = supported,

@@ -497,6 +497,16 @@ const struct fault fault_memory_oom = {
              "acknowledged commits",
     .excludes = "memory",
     FAULT_TABLES,
+    .manual = {.effect = "The process gets the highest OOM score, its cgroup's limit is lowered, "
+                         "and a helper allocates the rest. The kernel first drops the page cache, "
+                         "which can take minutes on a large host. On cgroup v2, systemd's default "
+                         "OOMPolicy=stop then stops the whole unit.",
+               .verified = "The kernel's log must name that process, which can fail if the agent "
+                           "lacks CAP_SYS_RESOURCE.",
+               .requires = "Read access to /dev/kmsg, and a cgroup without the agent and without "
+                           "memory.oom.group (OOMPolicy=kill).",
+               .undo = "The limits and scores are restored after the first kill.",
+               .models = "work_mem times many connections, a leak in an extension"},
     .example = {.target = "n3", .with = "process=checkpointer"},
     .needs = NEEDS_MEMORY_CGROUP,
     .destroys = DESTROYS_PROCESSES,

@@ -746,15 +746,6 @@ static enum status observe(const struct fault_context *context, const struct und
     return status;
 }
 
-static const struct fault_plot plots[] = {
-    {"Swap against memory", true, "postgres_memory", {"postgres_swap"}},
-    {"Commit latency against memory pressure",
-     true,
-     "memory_pressure",
-     {"latency_p50", "latency_p99"}},
-    {0},
-};
-
 static unsigned causes(const struct fault_params *params, const json_t *numbers)
 {
     enum pressure_measure measure = given_set_point(params)->measure;
@@ -781,7 +772,11 @@ const struct fault fault_memory_pressure = {
     .excludes = "memory",
     FAULT_TABLES,
     .metrics = &pressure_metrics,
-    .plots = plots,
+    .plots = pressure_plots,
+    .manual =
+        {
+#include "faults/memory/pressure_manual.def"
+        },
     .example = {.target = "n3", .with = "usage=80%", .hold_ms = 12000},
     .needs = NEEDS_MEMORY_CGROUP,
     .tests = {.quick = "usage=50% ramp=0s",

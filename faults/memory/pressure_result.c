@@ -112,5 +112,14 @@ static const struct fault_metric totals[] = {
 
 static const char *const no_params[] = {NULL};
 
+const struct fault_plot pressure_plots[] = {
+    {"Swap against memory", true, "postgres_memory", {"postgres_swap"}},
+    {"Commit latency against memory pressure",
+     true,
+     "memory_pressure",
+     {"latency_p50", "latency_p99"}},
+    {0},
+};
+
 const struct fault_metrics pressure_metrics = {
     .params = no_params, .totals = totals, .summarize = summarize};

@@ -6,6 +6,7 @@
 #include "faults/metric.h"
 
 extern const struct fault_metrics pressure_metrics;
+extern const struct fault_plot pressure_plots[];
 
 /* With the set point `swapped`: how much more PostgreSQL has in swap than before the fault. */
 double pressure_pushed_bytes(const json_t *numbers);

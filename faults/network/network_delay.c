@@ -46,6 +46,10 @@ const struct fault fault_network_delay = {
     .limitation =
         "only packets that the target sends are delayed, and jitter does not reorder them",
     .metrics = &metrics,
+    .manual = {.effect = "The round trip grows by delay, which jitter must not exceed. On a busy "
+                         "link, the mean delay approaches their sum.",
+               .verified = "It is active when it has delayed a packet.",
+               .models = "a standby in another region, a congested link, a slow DCS"},
     .example = {.target = "n1", .with = "peers=n3 delay=50ms jitter=5ms", .hold_ms = 3000},
     .tests = {.quick = "peers=n2 delay=20ms", .representative = true},
     .needs = NEEDS_WRITE_LOAD,

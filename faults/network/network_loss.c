@@ -53,6 +53,10 @@ const struct fault fault_network_loss = {
     .limitation =
         "only packets that the target sends are dropped, each independently and not in bursts",
     .metrics = &metrics,
+    .manual = {.effect = "TCP retransmits, which stalls a quiet connection for 200 ms or more.",
+               .verified =
+                   "It is active when it has dropped a packet. At 1%, allow about 500 packets.",
+               .models = "a damaged cable, an overloaded switch"},
     .example = {.target = "n1", .with = "peers=n3 loss=20%", .hold_ms = 5000},
     .tests = {.quick = "peers=n2 loss=90%"},
     .needs = NEEDS_WRITE_LOAD,

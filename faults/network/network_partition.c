@@ -65,6 +65,19 @@ const struct fault fault_network_partition = {
              "wait for a synchronous standby",
     .excludes = "network",
     FAULT_TABLES,
+    .manual =
+        {.effect =
+             "The fault adds the nftables table inet ordeal_UID. It blocks the peers' addresses in "
+             "the topology, but no second address of theirs, and never the control connection. "
+             "With `only: dcs`, replication and etcd's peer traffic continue.",
+         .verified =
+             "The node and its containers try to connect to each peer, and a peer tries to connect "
+             "back. Silence counts only if the rule has counted packets. With `only: dcs`, it is "
+             "partial if the node uses a DCS host that the topology lacks.",
+         .requires = "nft, and the nf_tables family inet.",
+         .undo = "Connections resume at their next retransmission, which can take as long as the "
+                 "partition lasted.",
+         .models = "a switch or a security group that drops packets, asymmetric routing"},
     .example = {.target = "n3", .with = "peers=n1", .hold_ms = 3000},
     .tests = {.quick = "peers=n2", .representative = true},
     .validate = validate,

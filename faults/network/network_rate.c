@@ -37,6 +37,10 @@ const struct fault fault_network_rate = {
     .limitation = "only packets that the target sends are limited, in one queue for all peers and "
                   "connections",
     .metrics = &metrics,
+    .manual = {.effect =
+                   "Packets wait in one queue with room for 200 ms, and further ones are dropped.",
+               .verified = "It is active when a packet has passed.",
+               .models = "a link that negotiated a lower speed, a bandwidth quota"},
     .example = {.target = "n1", .with = "peers=n3 rate=1Mbit/s", .hold_ms = 3000},
     .tests = {.quick = "peers=n2 rate=1Mbit/s"},
     .needs = NEEDS_WRITE_LOAD,

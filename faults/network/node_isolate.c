@@ -46,6 +46,12 @@ const struct fault fault_node_isolate = {
              "sessions that do not wait for a synchronous standby",
     .excludes = "network",
     FAULT_TABLES,
+    .manual = {.effect = "Every packet is dropped, also to the archive, name servers and "
+                         "administrators. Only loopback and the control connection pass. A node "
+                         "with network storage hangs meanwhile.",
+               .verified = "As for network.partition, with every node as a peer.",
+               .requires = "As for network.partition.",
+               .models = "a failed network card or switch port, a wrong security group"},
     .example = {.target = "n3", .hold_ms = 3000},
     .supported = supported,
     .prepare = prepare,

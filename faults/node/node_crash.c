@@ -29,6 +29,13 @@ const struct fault fault_node_crash = {
     FAULT_TABLES,
     .limitation =
         "a crash keeps writes that were not flushed to disk; node.power-loss discards them",
+    .manual = {.effect =
+                   "No FIN or RST is sent, so clients and standbys wait for their own timeouts.",
+               .verified =
+                   "It is active when the ports of the agent and of the database are silent.",
+               .requires = "The node with the role power cannot be the target.",
+               .undo = "That node's guardian powers the target on, and waits for its boot.",
+               .models = "a hypervisor's failure, a kernel panic, a terminated instance"},
     .example = {.target = "n3", .hold_ms = 3000},
     .needs = NEEDS_POWER_DRIVER,
     .destroys = DESTROYS_NODE,

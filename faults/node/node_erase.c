@@ -553,6 +553,28 @@ const struct fault fault_node_erase = {
     .application_data = "deletes the node's copy of all databases, and sets other files aside",
     .excludes = "disk",
     FAULT_TABLES,
+    .manual =
+        {.effect =
+             "The agent kills PostgreSQL, moves all files into ordeal-aside.UID at the top of the "
+             "volume, and creates the member's directories again, empty and blocked. When another "
+             "member has acknowledged a commit as the primary, the agent archives the old server's "
+             "complete WAL segments, and unblocks the directories for the rebuild. Only then, and "
+             "only if two copies do not fit, does it delete the old relations and WAL. This also "
+             "holds if the orchestrator dies. Your provisioning of a new drive is not tested, and "
+             "the rebuild begins later than on a new drive.",
+         .verified = "The data directory must be set aside, and no server may run in it.",
+         .requires = "As for disk.shutdown. The data and the WAL must be in subdirectories of the "
+                     "volume. The volume must hold no other running server's files, no archive in "
+                     "use, no link to the data directory, and neither the superuser's password "
+                     "file nor ssl-root. Another member must accept that login from this node. "
+                     "Except under `ha: manual`, no tablespace may be on another volume.",
+         .undo =
+             "If no member was promoted, the member gets all its data back, and the run does not "
+             "pass; the undo waits until every other member has confirmed that. Otherwise, once "
+             "the member streams again, the old relations and WAL are deleted, and all other files "
+             "return. One that the rebuild has replaced returns as NAME.before-UID. `ordeal "
+             "inject` begins the undo after --for, so give a primary time for the failover.",
+         .models = "an instance store after a stop, a replaced drive"},
     .example = {.target = "n3"},
     .destroys = DESTROYS_DATA,
     .tests = {.quick = "rollback=yes", .kill_point = "while-returning"},

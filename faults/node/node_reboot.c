@@ -132,6 +132,13 @@ const struct fault fault_node_reboot = {
     .excludes = "node",
     FAULT_TABLES,
     .paths = PATHS_ALL,
+    .manual = {.effect = "No file system is flushed, but devices stay powered. `method: sysrq` "
+                         "stands in for a power switch. In a container or on a lab, only that PID "
+                         "namespace restarts, and clients are notified at once.",
+               .verified = "The node must come back with a new boot ID.",
+               .requires = "An agent that starts at boot. sysrq needs CONFIG_MAGIC_SYSRQ, and is "
+                           "refused in a container or on a lab.",
+               .models = "a kernel panic, a watchdog's reset, rebooting the wrong host"},
     .example = {.target = "n3"},
     .destroys = DESTROYS_NODE,
     .supported = supported,

@@ -221,6 +221,21 @@ const struct fault fault_patroni_config = {
         "with settings such as synchronous_mode = false, a failover can lose commits",
     .excludes = "patroni-config",
     FAULT_TABLES,
+    .manual =
+        {.effect =
+             "The change is cluster-wide. The key ordeal_UID keeps the previous values. You can "
+             "set ttl (up to 3600, since a dead leader's lock keeps it), loop_wait, retry_timeout, "
+             "primary_start_timeout, primary_stop_timeout, maximum_lag_on_failover, "
+             "maximum_lag_on_syncnode, failsafe_mode, check_timeline, synchronous_mode, "
+             "synchronous_mode_strict, synchronous_node_count, and postgresql.parameters.NAME that "
+             "needs no restart. Patroni 5 adds primary_race_backoff, synchronous_cross_site and "
+             "manage_synchronized_standby_slots. Values that Patroni would override are rejected.",
+         .verified = "It is active when the DCS has the values, and partial if patroni.yml or "
+                     "ALTER SYSTEM overrides one.",
+         .requires = "A loop_wait of at most 30 s, and write access to the REST API.",
+         .undo = "It is retried until the DCS responds. While the target node is down, the change "
+                 "stays. A key that somebody has changed meanwhile is left alone, and reported.",
+         .models = "failsafe_mode or strict mode left off after maintenance"},
     .example = {.target = "n1", .with = "settings=failsafe_mode=true", .hold_ms = 3000},
     .needs = NEEDS_PATRONI,
     .validate = validate,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * What a fault does to Patroni's dynamic configuration, as pure functions of the JSON document
- * (docs/decisions).
+ * (faults/README.md).
  *
  * A fault's changes are [{"key", "value", "prior"?, "depth"}]: `prior` is absent for a key that was
  * absent, and `depth` counts the parents of the key that existed. {"slot": NAME} is an entry of

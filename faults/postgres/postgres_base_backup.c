@@ -168,6 +168,12 @@ const struct fault fault_postgres_base_backup = {
     .loses = "nothing",
     .excludes = "base-backup",
     FAULT_TABLES,
+    .manual = {.effect = "The server takes a fast checkpoint, and sends its files at 32 kB/s to 1 "
+                         "GB/s. Nothing is stored.",
+               .verified = "It is active from the end of the checkpoint to the end of the backup.",
+               .requires =
+                   "A free WAL sender, and a replication login from the node to its own address.",
+               .models = "a nightly backup, the copy for a new standby"},
     .example = {.target = "n1", .hold_ms = 5000},
     .supported = supported,
     .prepare = prepare,

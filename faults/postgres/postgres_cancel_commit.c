@@ -99,6 +99,12 @@ const struct fault fault_postgres_cancel_commit = {
                         "standby, so a failover can lose them",
     .excludes = "postgres-cancel-commit",
     .settles_ms = settles_ms,
+    .manual =
+        {.effect =
+             "Canceling the wait does not undo the commit, and the client gets success with a "
+             "warning. Ordeal counts such a commit as weak, and its loss breaks no promise.",
+         .verified = "It is partial if no session was waiting.",
+         .models = "a timeout while the standbys are down"},
     .example = {.target = "c1", .with = "action=terminate", .hold_ms = 2000},
     .needs = NEEDS_WRITE_LOAD,
     .tests = {.quick = ""},

@@ -161,6 +161,13 @@ const struct fault fault_postgres_catalog = {
     .excludes = "postgres-catalog",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,
+    .manual =
+        {.effect = "A session caches the metadata of every table that it uses. With vacuum, which "
+                   "takes at most 25,000 tables, the report also has the memory that the context "
+                   "PgStat Pending retains.",
+         .verified =
+             "It is partial until a session has used every table, and holds over 1 KiB for each.",
+         .models = "a schema for each customer, with sessions that live for weeks"},
     .example = {.target = "c1", .with = "relations=2000 clients=2", .hold_ms = 6000},
     .tests = {.quick = "clients=1 relations=2000", .minimal = "clients=1 relations=200"},
 };

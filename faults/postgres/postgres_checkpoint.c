@@ -137,6 +137,10 @@ const struct fault fault_postgres_checkpoint = {
     .excludes = "postgres-checkpoint",
     .settles_ms = settles_ms,
     .metrics = &metrics,
+    .manual = {.effect =
+                   "After each checkpoint, the next change to a page writes a full-page image.",
+               .verified = "It is partial until a checkpoint has written pages.",
+               .models = "too small a max_wal_size"},
     .example = {.target = "c1", .with = "every=1s", .hold_ms = 6000},
     .tests = {.quick = "clients=1 size=1MiB every=100ms", .minimal = "clients=1 size=1MiB"},
 };

@@ -119,6 +119,12 @@ const struct fault fault_postgres_long_transaction = {
     .settle_ms = SETTLE_MS,
     .fit_url = fit_url,
     .metrics = &metrics,
+    .manual = {.effect = "The transaction holds back vacuum in the whole database, while sessions "
+                         "update and read a small table.",
+               .verified = "It is partial while the horizon's age is under half the number of "
+                           "updates; with `holder: none`, in the opposite case.",
+               .requires = "For `holder: prepared`, max_prepared_transactions above 0.",
+               .models = "a forgotten BEGIN, an orphaned prepared transaction"},
     .example = {.target = "c1", .hold_ms = 5000},
     .tests = {.quick = "clients=1", .minimal = "clients=1 holder=prepared"},
 };

@@ -177,6 +177,14 @@ const struct fault fault_postgres_multixact_members = {
     .excludes = "postgres-multixact",
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,
+    .manual =
+        {.effect = "Prepared transactions lock one row, and each further lock uses holders + 1 "
+                   "members. When all 4.3 billion are in use, statements that need a MultiXact "
+                   "fail. The fault reports the time until then.",
+         .verified =
+             "It is partial below 80% of the rate, or if usage exceeded until from the start.",
+         .requires = "PostgreSQL 18 or earlier.",
+         .models = "hundreds of sessions whose inserts reference one hot row"},
     .example = {.target = "c1", .with = "holders=10 until=1%", .hold_ms = 5000},
     .tests = {.quick = "holders=3", .representative = true},
 };

@@ -80,6 +80,12 @@ const struct fault fault_postgres_slot = {
     .excludes = "postgres-slot",
     FAULT_TABLES,
     .paths = PATHS_SLOTS,
+    .manual =
+        {.verified = "It is partial if the server writes no WAL.",
+         .requires =
+             "For a logical slot, test_decoding and, before PostgreSQL 19, wal_level = logical. "
+             "Under Patroni, the same access as patroni.config, to add the slot to ignore_slots.",
+         .models = "the slot of a removed standby"},
     .example = {.target = "n1", .hold_ms = 5000},
     .supported = supported,
     .prepare = prepare,

@@ -166,6 +166,11 @@ const struct fault fault_postgres_subtransactions = {
     .settle_ms = SETTLE_MS,
     .fit_url = fit_url,
     .metrics = &metrics,
+    .manual = {.effect = "While a transaction with over 64 subtransactions is open, readers look "
+                         "up recent rows in pg_subtrans, also on standbys.",
+               .verified =
+                   "It is partial until there are more than two lookups for each subtransaction.",
+               .models = "an ORM that wraps each statement in a savepoint"},
     .example = {.target = "c1", .with = "clients=4 readers=4 pause=200ms", .hold_ms = 3000},
     .tests = {.quick = "clients=2 readers=2 pause=50ms",
               .minimal = "clients=1 readers=1 pause=50ms"},

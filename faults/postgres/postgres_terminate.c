@@ -287,6 +287,10 @@ const struct fault fault_postgres_terminate = {
     .application_data = "with `sessions: all`, the application's commits may stop waiting for a "
                         "standby, so a failover can lose them",
     FAULT_TABLES,
+    .manual = {.effect = "The fault signals the sessions that meet all conditions, once, and fails "
+                         "if there are none. `sessions: ordeal` implies `workload: yes`.",
+               .verified = "It is partial if only some of them end within 5 s.",
+               .models = "a script that ends idle transactions"},
     .example = {.target = "n1", .with = "type=walsender application=n2"},
     .needs = NEEDS_SESSION,
     .destroys = DESTROYS_SESSIONS,

@@ -182,6 +182,11 @@ const struct fault fault_postgres_update = {
     .fit_url = fit_url,
     .forecast = forecast,
     .metrics = &metrics,
+    .manual =
+        {.effect = "The report has the sessions' rate and latency, and what they waited for.",
+         .verified =
+             "It is partial unless most operations read a page from outside the server's buffers.",
+         .models = "a move from local NVMe to network storage"},
     .example = {.target = "c1", .with = "size=256MiB clients=4", .hold_ms = 8000},
     .tests = {.quick = "clients=1 size=128MiB",
               .single_server = "clients=1 size=32MiB",

@@ -176,6 +176,10 @@ const struct fault fault_postgres_vacuum = {
     .settle_ms = SETTLE_MS,
     .fit_url = fit_url,
     .metrics = &metrics,
+    .manual = {.effect = "The reported WAL is that of the whole server. Index passes are sampled "
+                         "every 20 ms, so a short last one can be missed.",
+               .verified = "It is partial until the first VACUUM completes.",
+               .models = "a nightly job that updates most of a large table"},
     .example = {.target = "c1", .with = "rows=50000", .hold_ms = 6000},
     .tests = {.quick = "rows=1000"},
 };

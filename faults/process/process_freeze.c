@@ -346,6 +346,15 @@ const struct fault fault_process_freeze = {
     FAULT_TABLES,
     .limitation =
         "a frozen process keeps its connections open: the kernel still acknowledges their packets",
+    .manual =
+        {.effect =
+             "The kernel still accepts connections and answers keepalives. A former primary "
+             "resumes without knowing that it was replaced, which tests fencing. Processes that "
+             "start later are not frozen. In a frozen v1 cgroup, even SIGKILL waits for the thaw.",
+         .verified = "All chosen processes must be frozen. For the postmaster, a client also "
+                     "confirms that the server does not answer.",
+         .requires = "For `method: cgroup`, cgroup v2 or the v1 freezer.",
+         .models = "a paused virtual machine, a large core dump, extreme swapping"},
     .example = {.target = "n3", .with = "process=everything", .hold_ms = 3000},
     .tests = {.representative = true},
     .supported = supported,

@@ -5,7 +5,7 @@
  * The record has the value that is set, and what postgresql.auto.conf had before: a value, or no
  * line. Undo touches a line only while it has the fault's value: whatever somebody else wrote there
  * since is theirs. A server that runs is asked to do it; of one that is down the file is changed on
- * the disk, so that it starts without the fault, and starts at all (docs/decisions).
+ * the disk, so that it starts without the fault, and starts at all (faults/README.md).
  *
  * A setting that the HA manager owns ("dcs": true) goes through the manager's configuration
  * instead.
@@ -501,6 +501,21 @@ const struct fault fault_postgres_settings = {
         "with settings such as fsync = off, a crash can lose commits or corrupt any table",
     .excludes = "postgres-settings",
     FAULT_TABLES,
+    .manual =
+        {.effect =
+             "The fault uses ALTER SYSTEM, so values of a session, a role or a database still win. "
+             "Settings that Patroni controls need `restart: yes`, and change cluster-wide. It "
+             "rejects wal_level, search_path, temp_tablespaces, and settings that could make the "
+             "server unreachable, name code to run, may be secret, change in a failover or are on "
+             "the command line. Limits that a standby must match can only be lowered.",
+         .verified = "It is partial unless a new session sees a changed value.",
+         .requires =
+             "For a restart, Patroni or `ha: manual`, and no other change that waits for one.",
+         .undo = "Each line of postgresql.auto.conf that still has the fault's value is restored, "
+                 "also while the server is down. A base backup from the time of the fault keeps "
+                 "the values. So does a member that Patroni has rewound or rebuilt from the "
+                 "target, which the run reports as a leftover.",
+         .models = "work_mem raised and forgotten, synchronous_commit off for a bulk load"},
     .example = {.target = "n1", .with = "settings=work_mem=64kB", .hold_ms = 3000},
     .validate = validate,
     .supported = supported,

@@ -4,7 +4,7 @@
  *
  * durations "500ms" "30 s" "5min" "1h30m" (a unit is compulsory, "0" excepted); sizes "64MiB"
  * "64MB" (both powers of 1024); throughputs "20MB/s" "100Mbit/s"; rates "100/s" "6/min" "300" (per
- * second); percentages "80%". docs/formats.md lists all units. A duration must be a whole
+ * second); percentages "80%". docs/scenarios.md lists all units. A duration must be a whole
  * number of milliseconds. Every parser refuses negative numbers, trailing text and overflow.
  */
 #ifndef ORDEAL_LIB_UNITS_H

@@ -164,7 +164,8 @@ enum ledger_class ledger_classify(const struct ledger_evidence *evidence);
 int64_t ledger_digest(uint64_t client, uint64_t seq, unsigned row, const char *payload,
                       size_t payload_length);
 
-/* --- present sets: text, see docs/run-directory.md ------------------------------------------- */
+/* --- present sets: text, see orchestrator/record/README.md
+ * ------------------------------------------- */
 
 struct present_range {
     uint32_t client;

@@ -6,7 +6,7 @@
  * mapping against a table and collect all errors in a list instead of stopping at the first:
  * unknown key (with the nearest known one), duplicate key, wrong type, value out of range, missing
  * key. In the tree, aliases and merge keys are resolved, and a key whose value is null is absent.
- * docs/formats.md has the syntax and the limits.
+ * docs/scenarios.md has the syntax and the limits.
  */
 #ifndef ORDEAL_LIB_YAML_H
 #define ORDEAL_LIB_YAML_H
@@ -83,6 +83,7 @@ struct yaml_field {
     size_t offset; /* offsetof() in the struct that is filled */
     const char *choices;
     int64_t minimum, maximum; /* both 0: no bound */
+    const char *help;         /* for `ordeal schema`: one line, without a full stop */
     /* What the value looks like, where the type does not say; only JSON schemas use these. */
     const struct yaml_field *fields; /* a mapping with these keys */
     json_t *(*schema)(void);         /* anything else */

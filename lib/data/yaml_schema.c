@@ -138,7 +138,10 @@ static json_t *of_field(const struct yaml_field *field)
 
     if (field->list)
         schema = list_of(schema);
-    return field->required ? schema : or_null(schema);
+    schema = field->required ? schema : or_null(schema);
+    if (field->help != NULL)
+        json_object_set_new(schema, "description", json_string(field->help));
+    return schema;
 }
 
 json_t *yaml_schema_of_fields(const struct yaml_field *fields)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The major versions of PostgreSQL that Ordeal knows; see docs/postgresql-versions.md. The newest
+ * The major versions of PostgreSQL that Ordeal knows; see docs/install.md. The newest
  * tested one is in orchestrator/audit/tested_releases.def.
  */
 #ifndef ORDEAL_LIB_PG_VERSION_H

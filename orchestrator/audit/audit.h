@@ -49,6 +49,7 @@ struct audit_need {
 
 struct audit_rule {
     const char *id;                /* stable: journals and the JSON of `ordeal doctor` have it */
+    const char *when;              /* a sentence for `doctor --rules`: what the rule finds */
     const struct audit_need *need; /* or NULL */
     enum fact_source source;
     enum audit_severity severity;

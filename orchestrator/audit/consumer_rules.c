@@ -95,6 +95,7 @@ static bool may_want_copies(const struct facts *facts)
 
 const struct audit_rule consumer_rules[] = {
     {.id = "slot-failover",
+     .when = "A setting keeps a logical slot from surviving a failover as promised.",
      .source = FACT_SERVER,
      .severity = AUDIT_ERROR,
      .why = "After a failover, a consumer of the change stream would need a new snapshot.",
@@ -102,6 +103,7 @@ const struct audit_rule consumer_rules[] = {
      .check = slot_failover,
      .applies = promises_survival},
     {.id = "slot-phantoms",
+     .when = "The promise forbids phantoms, but a consumer does not wait for the standbys.",
      .source = FACT_SERVER,
      .severity = AUDIT_ERROR,
      .why = "A consumer can receive a transaction that a failover then loses.",
@@ -110,6 +112,7 @@ const struct audit_rule consumer_rules[] = {
      .check = slot_phantoms,
      .applies = forbids_phantoms},
     {.id = "slot-copy",
+     .when = "A standby has no copy of one of the primary's logical slots.",
      .source = FACT_MEMBERS,
      .risk = RISK_DATA,
      .why = "A failover to this member loses the slot, and its consumer misses changes.",

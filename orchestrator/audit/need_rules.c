@@ -206,12 +206,16 @@ static const char install_locale[] = "Install that locale on the restoring node.
 
 const struct audit_rule need_rules[] = {
     {.id = "amcheck",
+     .when = "A member cannot load amcheck, which RPMs have in the contrib package. It stops "
+             "scenarios with integrity, unless it has amcheck: no.",
      .source = FACT_SERVER,
      .need = &for_integrity,
      .why = "The check `integrity` runs amcheck on the member that is the primary at the end.",
      .fix = install_contrib,
      .check = no_amcheck},
     {.id = "replication-login",
+     .when = "The replication user cannot log in, as in a recreated container. It stops scenarios "
+             "with admin-access or postgres.base-backup.",
      .source = FACT_SERVER,
      .need = &for_replication,
      .why = "Some scenarios open replication connections. A recreated container can lose their "
@@ -219,6 +223,8 @@ const struct audit_rule need_rules[] = {
      .fix = "Run `ordeal deploy`. For a role of your own, check its password file and pg_hba.conf.",
      .check = no_replication_login},
     {.id = "backup-list",
+     .when = "The restoring node does not list the base backups within 30 s. If it fails, it stops "
+             "scenarios with backup or restore.",
      .source = FACT_BACKUPS,
      .risk = RISK_RESTORE,
      .need = &for_listing,
@@ -229,6 +235,8 @@ const struct audit_rule need_rules[] = {
      .check = audit_failure,
      .applies = has_archive},
     {.id = "scratch-space",
+     .when = "archive.scratch is missing, or a test restore would not fit. It stops scenarios with "
+             "restore.",
      .source = FACT_SCRATCH,
      .need = &for_restore,
      .of_failure = true,
@@ -237,6 +245,8 @@ const struct audit_rule need_rules[] = {
      .check = no_scratch,
      .applies = has_archive},
     {.id = "restore-programs",
+     .when = "The restoring node lacks the cluster's version of PostgreSQL, or one of "
+             "restore-libraries. It stops scenarios with restore.",
      .source = FACT_RESTORER,
      .need = &for_restore,
      .why = "A test restore starts a server on that node.",
@@ -244,6 +254,8 @@ const struct audit_rule need_rules[] = {
      .check = no_programs,
      .applies = has_archive},
     {.id = "restore-locale",
+     .when = "The restoring node lacks the locale or ICU for postgres or the workload's database. "
+             "It stops scenarios with restore.",
      .source = FACT_RESTORER,
      .need = &for_restore,
      .why = "The restored server would refuse Ordeal's connections.",
@@ -251,6 +263,8 @@ const struct audit_rule need_rules[] = {
      .check = no_locale,
      .applies = has_archive},
     {.id = "restore-other-locale",
+     .when = "The restoring node lacks the locale or ICU for another database. It limits the check "
+             "restore, which does not check that database.",
      .source = FACT_RESTORER,
      .need = &for_complete_restore,
      .why = "That database is restored, but cannot be checked.",
@@ -258,6 +272,8 @@ const struct audit_rule need_rules[] = {
      .check = no_locale,
      .applies = has_archive},
     {.id = "restore-amcheck",
+     .when = "The restoring node lacks amcheck. It limits the check restore, which does not check "
+             "tables and indexes.",
      .source = FACT_RESTORER,
      .need = &for_examination,
      .why = "The tables and indexes of the restored server cannot be checked.",

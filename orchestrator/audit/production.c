@@ -81,12 +81,14 @@ static void no_target(const struct audit *audit)
 
 const struct audit_rule production_rules[] = {
     {.id = PRODUCTION_RULE,
+     .when = "A database is marked as production.",
      .source = FACT_SERVER,
      .access = WITH_EITHER,
      .why = "Stresses and failovers affect every client of the server.",
      .fix = "Test a copy, and remove \"ordeal: production\" from the database's comment there.",
      .check = marked_database},
     {.id = "production-node",
+     .when = "The policy of a production node allows no run or fault.",
      .source = FACT_GREETING,
      .why = "Its agent only answers the questions of `ordeal doctor` and `ordeal verify`.",
      .fix = "Test a copy. To test production itself, run "

@@ -446,6 +446,7 @@ struct texts site_undescribed(const struct facts *facts)
 
 const struct audit_rule site_rules[] = {
     {.id = "proxy-routes",
+     .when = "The running HAProxy would lead no client to a member that can be promoted.",
      .source = FACT_HOST,
      .severity = AUDIT_ERROR,
      .takeover = TAKEOVER_FAILS,
@@ -454,6 +455,7 @@ const struct audit_rule site_rules[] = {
      .check = proxy_routes,
      .applies = has_proxy},
     {.id = "proxy-files",
+     .when = "HAProxy's files show what proxy-routes could not check.",
      .source = FACT_HOST,
      .risk = RISK_OUTAGE,
      .why = "A failover can promote this member at any time.",
@@ -462,6 +464,8 @@ const struct audit_rule site_rules[] = {
      .check = proxy_files,
      .applies = has_proxy},
     {.id = "zone-loss",
+     .when = "The loss of a zone would leave no DCS majority, proxy, successor or standby for a "
+             "commit; not checked without a zone.",
      .source = FACT_MEMBERS,
      .risk = RISK_PROMISE,
      .why = "Writes stop until that zone is back.",

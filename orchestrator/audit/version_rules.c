@@ -164,19 +164,24 @@ static void untested_release(const struct audit *audit)
 
 const struct audit_rule version_rules[] = {
     {.id = "untested-version",
+     .when = "PostgreSQL is newer than the tested versions.",
      .access = WITH_EITHER,
      .source = FACT_SERVER,
      .preflight = true,
      .why = "A new major version may change views, settings and messages that Ordeal reads.",
-     .fix = "Use a newer release of Ordeal if there is one; see docs/postgresql-versions.md.",
+     .fix = "Use a newer release of Ordeal if there is one; see docs/install.md.",
      .check = untested_version},
     {.id = "untested-release",
+     .when = "Patroni, WAL-G or pgBackRest on a member is newer than any release that Ordeal is "
+             "tested with.",
      .source = FACT_SERVERS,
      .severity = AUDIT_NOTE,
      .why = "It may have settings, messages and defects that Ordeal does not know.",
      .fix = "Use a newer release of Ordeal if there is one.",
      .check = untested_release},
     {.id = "topology-version",
+     .when =
+         "PostgreSQL is newer than the tested versions, and the topology names another version.",
      .source = FACT_SERVER,
      .severity = AUDIT_REFUSAL,
      .of_runs = true,
@@ -185,12 +190,15 @@ const struct audit_rule version_rules[] = {
      .fix = "Correct database.version in the topology.",
      .check = topology_version},
     {.id = "known-defect",
+     .when = "The version of PostgreSQL or Patroni has a known defect.",
      .source = FACT_SERVER,
      .risk = RISK_PROMISE,
      .why = "The defect shows only in a failure or an upgrade.",
      .fix = "docs/defects.md has the fixed versions and the workarounds.",
      .check = known_defect},
     {.id = "inactive-defect",
+     .when = "The version has a known defect that needs rare timing, or conditions that this "
+             "cluster does not meet.",
      .source = FACT_SERVER,
      .severity = AUDIT_NOTE,
      .why = "The defect needs rare timing, or conditions that this cluster does not meet. An "

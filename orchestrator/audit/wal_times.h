@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: MIT */
-/* How long the WAL volumes and the retained WAL last (docs/how-to/size-the-wal-volume.md). */
+/* How long the WAL volumes and the retained WAL last (docs/tuning.md). */
 #ifndef ORDEAL_ORCHESTRATOR_AUDIT_WAL_TIMES_H
 #define ORDEAL_ORCHESTRATOR_AUDIT_WAL_TIMES_H
 

@@ -2,7 +2,7 @@
 /*
  * Ed25519 signatures that chain to the deployment's CA. Each has a key of its own, which exists
  * only in memory. The orchestrator's key vouches for it with a proxy certificate (RFC 3820), so the
- * CA's key is not needed (docs/decisions).
+ * CA's key is not needed (orchestrator/README.md).
  */
 #ifndef ORDEAL_ORCHESTRATOR_CERTIFICATE_SIGNATURE_H
 #define ORDEAL_ORCHESTRATOR_CERTIFICATE_SIGNATURE_H

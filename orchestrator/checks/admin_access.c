@@ -419,6 +419,9 @@ const struct check check_admin_access = {
     .summary = "the superuser and the replication user can always log in to the primary in time",
     .method = "A client node opens a new connection as each user twice a second. The value is the "
               "longest wait for a login.",
+    .details = "The time of a failover does not count.",
+    .advice = "Check superuser_reserved_connections and max_wal_senders, and that the workload's "
+              "role is no superuser. If logins are only slow, add a pooler.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: a superuser who is refused for too long",
     .params = params,

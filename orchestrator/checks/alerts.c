@@ -214,6 +214,10 @@ const struct check check_alerts = {
     .summary = "the expected alerts fire in time, and end after the recovery",
     .method = "The topology's Prometheus is asked for its series ALERTS every 0.7 s. Only an "
               "alert that became pending after the fault counts.",
+    .counts = "when the scenario names it, or a step expects an alert",
+    .details = "The check is inconclusive if Prometheus gave no answer for 5 s, the expected alert "
+               "was already active, or the next fault or the end came before the alert's time was "
+               "over. For `any`, a rule that was active before the fault does not count.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_alerts.c: a_fault_that_nobody_notices_fails",
     .params = params,

@@ -510,6 +510,10 @@ const struct check check_archive = {
     .summary = "every WAL segment and history file since the base backup is archived and intact",
     .method = "After a final WAL switch, every file in the archive is decompressed, and its page "
               "headers and record checksums are verified.",
+    .details = "From the run's base backup, or else from its start, each segment and history file "
+               "must exist once and belong to this cluster.",
+    .advice = "Take a base backup now, since no restore can pass a gap. Then check that "
+              "archive_command reports its errors.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_archive.c: a_segment_that_is_missing",
     .params = params,

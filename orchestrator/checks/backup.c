@@ -124,6 +124,8 @@ const struct check check_backup = {
     .summary = "enough base backups exist, and the newest is recent enough",
     .method = "The archiver lists its finished backups before the run adds one. Those of another "
               "cluster, of an abandoned timeline or of Ordeal itself do not count.",
+    .details = "Neither does one with checksum errors. The check deletes no backup.",
+    .advice = "Check the schedule and the retention of your backups.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_backup.c: a_backup_that_is_too_old",
     .params = params,

@@ -207,6 +207,11 @@ const struct check check_change_stream = {
     .summary = "a consumer of the change stream gets every commit in order, and nothing else",
     .method = "A consumer reads the workload's table with pgoutput from one slot. What it received "
               "is compared with the ledgers and the final primary.",
+    .details = "A transaction that is missing, torn or out of order fails the check, and "
+               "duplicates are counted. The promise decides about a lost slot, a late delivery, "
+               "and a transaction that is not on the final primary. The check also fails if the "
+               "consumer makes no progress for 70 s at the end.",
+    .advice = "result.json lists the transactions. Run `ordeal doctor`, and see docs/consumers.md.",
     .negative_control = "tests/calibration/test_calibration_consumers.c: a slot that skips commits",
     .params = params,
     .by_name = true,

@@ -3,7 +3,7 @@
  * Checks are pure functions of a recorded run, so that they can be repeated on any run and their
  * tests can plant a defect into one.
  *
- * A check is one file, one line in checks.def and one section in docs/verdicts.md. It never passes
+ * A check is one file and one line in checks.def. It never passes
  * on missing evidence: a file that is absent, cut off or contradicts another makes it inconclusive.
  */
 #ifndef ORDEAL_ORCHESTRATOR_CHECKS_CHECK_H
@@ -52,6 +52,8 @@ enum check_need {
 struct check {
     const char *name, *summary;
     const char *method;           /* how it measures, in a sentence or two */
+    const char *details, *advice; /* more on that, and what to do after a failure; may be NULL */
+    const char *counts;           /* when, if evaluate() can set always_counts; otherwise NULL */
     const char *negative_control; /* "FILE: words" of the test in which it must fail */
     const struct param *params;
     const char *example;    /* of its parameters, "at=time max=10m"; NULL when it has none */

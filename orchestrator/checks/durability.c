@@ -669,6 +669,16 @@ const struct check check_durability = {
     .summary = "every acknowledged commit is present, and no uncommitted data is",
     .method =
         "The ledgers of all clients are compared with the rows on each node after the recovery.",
+    .details =
+        "promise.durability decides which losses are allowed, and an allowed one is reported as "
+        "the RPO. A loss that no failover explains is CORRUPTION, and always fails. Under quorum, "
+        "a commit that did not wait for its standbys fails although it is not lost. Ordeal sees "
+        "that from the settings that the transaction has read, and from flush_lsn in "
+        "pg_stat_replication once a second, so more commits may be affected than it names. The "
+        "check is inconclusive if the workload was not committing just before the primary was "
+        "taken away, or if a standby differs only in commits that are in doubt.",
+    .advice = "For lost commits, check synchronous_commit, synchronous_standby_names and Patroni's "
+              "synchronous_mode. For corruption, check fsync and the drives' write caches.",
     .negative_control = "tests/calibration/test_calibration_commits.c: acked row deleted",
     .params = params,
     .guards_data = true,

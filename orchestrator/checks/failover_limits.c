@@ -152,7 +152,7 @@ static const char *cause_text(const struct failover *f, const struct incident *i
         return arena_printf(
             f->arena,
             ": there was no failover, and only Ordeal's undo ended the outage%s "
-            "(see docs/how-to/survive-a-hung-drive.md)",
+            "(see \"Survive a hung drive\" in docs/certify.md)",
             manager != NULL && manager->watchdog_ms == 0 ? "; the HA manager has no watchdog" : "");
     if (excessive_start_timeout(f, incident) > 0)
         text = arena_printf(f->arena,

@@ -473,6 +473,17 @@ const struct check check_failover_time = {
     .summary = "writes resume within the limit, and a failover happens only when expected",
     .method = "The workload and probes write through the endpoint. The value is the longest gap "
               "between two acknowledgments after the first fault.",
+    .details =
+        "The outage is that of established sessions or of new connections, whichever is longer. "
+        "The failover time runs from the fault to the first write on the new primary; for a fault "
+        "that builds up, from the former primary's last commit. A fault that is held until a "
+        "failover may get none. Its outages then count together, and one that only the undo has "
+        "ended does not pass. Writes must also keep succeeding: the check fails in any scenario if "
+        "5% of the first attempts, and at least three, fail in the last 10 s. The brownout is all "
+        "poor service after the first fault in which writes succeed, by 90% of the baseline's rate "
+        "and twice its p99.",
+    .advice = "The reason names the largest phase of the outage, and the setting behind it. If a "
+              "node accepted direct writes meanwhile, look at the proxy's health checks.",
     .negative_control = "tests/calibration/test_calibration_writes.c: failover never comes",
     .params = params,
     .of_faults = true,

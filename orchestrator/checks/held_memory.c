@@ -217,6 +217,10 @@ const struct check check_memory = {
     .summary = "servers release their memory, and a connection uses no more than the limit",
     .method = "The anonymous pages of PostgreSQL's cgroup are sampled ten times a second. The "
               "median of the last 3 s of the load is compared with that of the baseline.",
+    .details = "Page cache and shared buffers do not count, and a server that changed its role is "
+               "not evaluated. One connection's memory is measured only with ten more sessions "
+               "than in the baseline.",
+    .advice = "Look for long-lived sessions with large caches, or a leak in an extension.",
     .negative_control = "tests/calibration/test_calibration_state.c: memory that is not given back",
     .params = params,
     .of_faults = true,

@@ -45,6 +45,10 @@ const struct check check_latency = {
     .summary = "commit latency returns to the level of the baseline",
     .method = "Latency runs from the scheduled start of each write to its acknowledgment. Its p99 "
               "after the faults is compared with that of the baseline.",
+    .counts = "when the scenario names it, or the topology promises a p99",
+    .details = "The last 10 s of the load count. They and the baseline each need 100 writes.",
+    .advice =
+        "See in the report whether the latency was still falling. If so, raise recovery.settle.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: writes that stay late after the recovery",
     .params = params,

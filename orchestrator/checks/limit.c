@@ -177,6 +177,9 @@ const struct check check_limit = {
     .summary = "a ramp finds where the server gives way, and commits recover afterwards",
     .method = "The workload's commits are measured during each level and after it. The value is "
               "the last level that held.",
+    .counts = "when the scenario names it or has a ramp",
+    .details = "The check is inconclusive if the first level was not reached, or a level was not "
+               "observed.",
     .negative_control =
         "tests/unit/orchestrator/engine/test_engine_ramp.c: no_recovery_is_a_failure",
     .params = params,

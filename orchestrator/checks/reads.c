@@ -283,6 +283,14 @@ const struct check check_reads = {
     .summary = "reads are answered and no staler than promised, and no session goes backward",
     .method = "Readers on each standby and on the read endpoint ask for the newest transactions, "
               "which are compared with the times of the acknowledgments.",
+    .counts = "when the scenario names it; with a read-endpoint, its outages count in every run",
+    .details = "Readers ask every 100 ms. The limit of staleness applies to the read endpoint, or "
+               "else to as many standbys as a commit waits for. Seeing less than before fails "
+               "within a session, and is a warning after a reconnect. A read outage lasts from a "
+               "read that fails or takes a second until five answers in a row. It has the limit of "
+               "a write outage, and fails if it still lasts 10 s after the recovery.",
+    .advice = "Make the read endpoint's health check limit the lag, drop a silent standby, and "
+              "fall back to the primary.",
     .negative_control = "tests/calibration/test_calibration_consumers.c: a stale read endpoint",
     .params = params,
     .by_name = true,

@@ -355,6 +355,16 @@ const struct check check_recovery = {
     .name = "recovery",
     .summary = "all members recover in time, and their memory pressure returns to the baseline",
     .method = "The HA manager is polled until all members have recovered.",
+    .details =
+        "The time starts when the steps are over, and any booting node is up. Every standby must "
+        "stream on the primary's timeline, with at most 16 MiB to replay. The check also fails if "
+        "`pause: until-healthy` times out, Ordeal had to start a systemd unit, one of your loads "
+        "no longer works, a rebuilt member has a new error as a future primary, or redundancy "
+        "returns later than promise.recovery. Redundancy is back when an erased member streams and "
+        "has caught up, counted from the erase. With `max: recovery-limit`, a member that is late "
+        "but makes progress fails only if the topology states promise.recovery or ha.rebuild-time.",
+    .advice = "The reason names the member, the likely cause from its logs and the repair. Repair "
+              "it, and run `ordeal recover`.",
     .negative_control = "tests/calibration/test_calibration_state.c: a member does not come back",
     .params = params,
     .of_faults = true,

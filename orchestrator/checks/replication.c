@@ -402,6 +402,10 @@ const struct check check_replication = {
     .method = "After the recovery, each standby must stream on the primary's timeline and reach a "
               "position read from the primary. If the promise needs standbys, a test commit must "
               "wait for them.",
+    .details =
+        "A standby that uses a slot must stream through it. A delayed standby need not stream.",
+    .advice = "Read the standby's log, and check its primary_conninfo, its slot and the new "
+              "primary's synchronous_standby_names.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: a receiver that does not stream",
     .params = params,

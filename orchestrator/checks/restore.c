@@ -628,6 +628,17 @@ const struct check check_restore = {
     .method = "After the load, a base backup is restored and the archive is replayed. The restored "
               "rows are compared with the clients' ledgers. No file of the backup or of a relation "
               "may be missing.",
+    .details =
+        "The restored server runs with fsync off and 32 MB of shared buffers. All that the primary "
+        "reports as archived must come back, and later commits are reported as the RPO of a "
+        "disaster. If the run has filled no segment, Ordeal switches it, and still counts those "
+        "commits in the RPO. The check fails if pgBackRest has found checksum errors in the "
+        "restored or the newest backup. It is inconclusive if the restore stalls or runs out of "
+        "space, the storage fails, or no commit can be compared. A backup without a list of files, "
+        "as under WALG_WITHOUT_FILES_METADATA, gets a warning.",
+    .advice = "Read the quoted output of restore_command: PostgreSQL takes any failure of it for "
+              "the end of the archive. After an incomplete backup, take a full one, since a delta "
+              "would inherit the damage.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_restore.c: a_commit_that_does_not_come_back",
     .params = params,

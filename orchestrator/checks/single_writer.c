@@ -488,6 +488,10 @@ const struct check check_single_writer = {
     .method = "Every database node is probed directly with real writes. The value is the longest "
               "time in which an older primary acknowledged commits after a newer one had begun to. "
               "A gap in the probes is inconclusive while two nodes could have accepted writes.",
+    .details = "A gap during the restart of a standby does not count if the timelines and its log "
+               "prove that it was never promoted.",
+    .advice = "The former primary was not fenced in time. Give Patroni a watchdog, set ha.fence "
+              "for the built-in failover, or replicate synchronously.",
     .negative_control = "tests/calibration/test_calibration_writes.c: two writers for 200 ms",
     .params = params,
     .guards_data = true,

@@ -158,6 +158,8 @@ const struct check check_slru = {
     .summary = "MultiXact and subtransaction reads that miss the SLRU cache return to the baseline",
     .method = "The rate of blks_read in pg_stat_slru in the last 5 s of the load is compared with "
               "that of the baseline.",
+    .advice = "End long transactions, and vacuum the table. From PostgreSQL 17 on, you can enlarge "
+              "the caches.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: buffers that are read until the end",
     .params = params,

@@ -44,11 +44,12 @@ static enum status evaluate(struct analysis *analysis, struct values, struct che
         check_conclude(result, VERDICT_FAIL, "not healthy after the steps: %s",
                        reasons_text(&sides.after_bad));
     else if (sides.before == 0 || sides.before < declared || sides.after < sides.before)
-        check_conclude(result, VERDICT_INCONCLUSIVE,
-                       "probe results are missing: %zu recorded before the steps, %zu after it",
-                       sides.before, sides.after);
+        check_conclude(
+            result, VERDICT_INCONCLUSIVE,
+            "results of conditions are missing: %zu recorded before the steps, %zu after it",
+            sides.before, sides.after);
     else
-        check_conclude(result, VERDICT_PASS, "%zu probe%s healthy before and after the steps",
+        check_conclude(result, VERDICT_PASS, "%zu condition%s met before and after the steps",
                        sides.after, sides.after == 1 ? "" : "s");
     return STATUS_OK;
 }
@@ -58,11 +59,16 @@ static const struct param params[] = {{.name = NULL}};
 const struct check check_steady_state = {
     .name = "steady-state",
     .summary =
-        "the scenario's steady-state probes are within their limits before and after the steps",
-    .method = "The probes run before the steps and after the recovery, each time for up to 10 s.",
+        "the scenario's steady-state conditions are within their limits before and after the steps",
+    .method = "The conditions are tested before the steps and after the recovery, each time for up "
+              "to 10 s.",
+    .details =
+        "If a condition does not hold before the first step, the run is aborted without a fault.",
+    .advice = "Find out why the cluster is weaker than before the faults, or correct the "
+              "condition's limit.",
     .negative_control = "tests/calibration/test_calibration_state.c: unhealthy after the method",
     .params = params,
     .judges_steady_state = true,
-    .limitation = "Only what the scenario has a probe for is seen.",
+    .limitation = "Only what the scenario has a condition for is seen.",
     .evaluate = evaluate,
 };

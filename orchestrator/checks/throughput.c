@@ -41,6 +41,11 @@ const struct check check_throughput = {
     .summary = "the commit rate returns to the level of the baseline",
     .method =
         "The rate of acknowledged writes after the faults is compared with that of the baseline.",
+    .counts = "when the scenario names it, or the topology promises service or logins",
+    .details = "Only with `rate: max` is this the cluster's capacity. The check also judges "
+               "promise.logins: of a storm at that rate that overlaps no other fault, 90% must "
+               "succeed. It is inconclusive if Ordeal's client could not attempt that many.",
+    .advice = "Check whether all clients have reconnected, and whether the new primary is slower.",
     .negative_control =
         "tests/calibration/test_calibration_state.c: fewer writes than in the baseline",
     .params = params,

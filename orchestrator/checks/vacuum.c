@@ -178,6 +178,10 @@ const struct check check_vacuum = {
     .summary = "nothing keeps vacuum from removing dead rows, and autovacuum is on",
     .method = "The oldest holders of the primary's xmin horizon are sampled once a second. At the "
               "end of the load, none may predate the end of the last fault.",
+    .details = "A healthy slot or standby advances its xmin slowly, so an old one is inconclusive "
+               "within 30 s of the last fault. Set `recovery: { settle: 30s }`.",
+    .advice = "End the session, prepared transaction or slot that is named. Consider "
+              "idle_in_transaction_session_timeout.",
     .negative_control = "tests/calibration/test_calibration_state.c: a transaction that stays open",
     .params = params,
     .of_faults = true,

@@ -262,11 +262,11 @@ static int unknown_command(const char *group, const char *word)
                                            strcspn(commands[i]->name + skipped, " "));
     const char *nearest = nearest_word(word, names);
     error_set(&err, STATUS_USAGE, "unknown command \"%s%s%s\"", before, space, word);
-    error_hint(&err, "%s\"ordeal %s%s--help\" lists the commands.",
+    error_hint(&err, "%s\"ordeal %s\" lists the commands.",
                nearest == NULL ? ""
                                : arena_printf(arena, "Did you mean \"ordeal %s%s%s\"? ", before,
                                               space, nearest),
-               before, space);
+               group != NULL ? arena_printf(arena, "%s --help", group) : "help --all");
     return command_fail(&err);
 }
 
@@ -303,11 +303,15 @@ static int print_manual(const char *format)
     return command_fail(&err);
 }
 
-static int print_command(const struct command *command)
+/* Without a command, the overview. */
+static int print_command(const struct command *command, bool all)
 {
     OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
 
-    manual_command(command, &text);
+    if (command != NULL)
+        manual_command(command, all, &text);
+    else
+        manual_overview(all, &text);
     fputs(buffer_text(&text), stdout);
     return finish(EXIT_PASS);
 }
@@ -328,15 +332,19 @@ static int list_or_refuse(int argc, char **argv, bool help)
     return help ? finish(EXIT_PASS) : EXIT_USAGE;
 }
 
-/* `ordeal help [COMMAND]` */
+/* `ordeal help [--all] [COMMAND]`; the option may also come last. */
 static int print_help(int argc, char **argv)
 {
+    bool leads = argc > 0 && strcmp(argv[0], "--all") == 0;
+    bool all = leads || (argc > 0 && strcmp(argv[argc - 1], "--all") == 0);
     int words = 0;
 
+    argc -= all;
+    argv += leads;
     if (argc == 0 || asks_for_help(1, argv) || strcmp(argv[0], "help") == 0)
-        return print(manual_overview);
+        return print_command(NULL, all);
     const struct command *command = find_command(argc, argv, &words);
-    return command != NULL ? print_command(command) : list_or_refuse(argc, argv, true);
+    return command != NULL ? print_command(command, all) : list_or_refuse(argc, argv, true);
 }
 
 static int run_command(const struct command *command, int argc, char **argv)
@@ -349,7 +357,7 @@ static int run_command(const struct command *command, int argc, char **argv)
     struct error err = {0};
 
     if (asks_for_help(argc, argv))
-        return print_command(command);
+        return print_command(command, false);
     if (parse(&invocation, argc, argv, &err) != STATUS_OK)
         return command_fail(&err);
     int code = finish(command->run(&invocation));
@@ -378,11 +386,11 @@ int command_main(int argc, char **argv)
 
     signal(SIGPIPE, SIG_IGN);
     log_init("ordeal", LOG_INFO);
-    if (argc < 2 || strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0) {
-        int code = print(manual_overview);
-        return argc < 2 ? EXIT_USAGE : code;
+    if (argc < 2) {
+        print_command(NULL, false);
+        return EXIT_USAGE;
     }
-    if (strcmp(argv[1], "help") == 0)
+    if (strcmp(argv[1], "help") == 0 || asks_for_help(1, argv + 1))
         return print_help(argc - 2, argv + 2);
     if (strcmp(argv[1], "--manual") == 0)
         return print_manual(argc > 2 ? argv[2] : "man");

@@ -38,6 +38,7 @@ struct command {
     const char *arguments; /* "SCENARIO", "[NAME]", "FILE..." or "" */
     int minimum, maximum;  /* of positional arguments; maximum -1: any number */
     bool runs_program;     /* what follows "--" is a program's argv, not arguments */
+    bool is_main;          /* on the way to a certificate, which the help shows without --all */
     const char *summary;   /* one line */
     const char *text;      /* paragraphs for help and manual page, or NULL */
     const struct command_option *options;

@@ -183,6 +183,7 @@ static const struct command_option options[] = {
 
 const struct command command_certify = {
     .name = "certify",
+    .is_main = true,
     .arguments = "",
     .summary = "run a profile and issue a signed certificate",
     .text =

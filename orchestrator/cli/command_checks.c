@@ -4,12 +4,14 @@
 #include <stdio.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/wrap.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/cli/command.h"
+#include "orchestrator/cli/manual.h"
 
 static const char *counts_when(const struct check *check)
 {
+    if (check->counts != NULL)
+        return check->counts;
     if (check->by_name)
         return "only when the scenario names it";
     if (check->guards_data)
@@ -23,16 +25,10 @@ static const char *counts_when(const struct check *check)
     return "when the scenario names it or names no check";
 }
 
-static void put_entry(struct buffer *text, const char *label, const char *words)
-{
-    buffer_printf(text, "%-12s", label);
-    wrap_text(text, words, 12, 100);
-}
-
 /* As in a scenario: "restore: { at: time, max: 10m }" */
 static void put_example(struct buffer *text, const struct check *check)
 {
-    buffer_printf(text, "%-12s%s: { ", "example", check->name);
+    buffer_printf(text, "%-13s%s: { ", "example", check->name);
     for (const char *at = check->example; *at != '\0'; at++)
         if (*at == '=' || *at == ' ')
             buffer_puts(text, *at == '=' ? ": " : ", ");
@@ -46,18 +42,19 @@ static void print_one(const struct check *check)
     OWNED_BUFFER struct buffer text = BUFFER(64 * 1024);
 
     buffer_printf(&text, "%s\n  %s\n\n", check->name, check->summary);
-    put_entry(&text, "method", check->method);
-    put_entry(&text, "counts", counts_when(check));
+    manual_entry(&text, "method", check->method);
+    manual_entry(&text, "", check->details);
+    manual_entry(&text, "counts", counts_when(check));
     if (check->needs == CHECK_NEEDS_ARCHIVE)
-        put_entry(&text, "needs", "an archive in the topology");
-    put_entry(&text, "limitation", check->limitation);
-    put_entry(&text, "tested by", check->negative_control);
+        manual_entry(&text, "needs", "an archive in the topology");
+    manual_entry(&text, "if it fails", check->advice);
+    manual_entry(&text, "limitation", check->limitation);
+    manual_entry(&text, "tested by", check->negative_control);
     if (check->params->type != PARAM_END) {
         put_example(&text, check);
         buffer_puts(&text, "\nparameters\n");
         param_help(check->params, &text);
     }
-    buffer_puts(&text, "\ndefinition and method: docs/verdicts.md\n");
     fputs(buffer_text(&text), stdout);
 }
 

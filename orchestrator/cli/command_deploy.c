@@ -109,6 +109,7 @@ static const struct command_option undeploy_options[] = {
 
 const struct command command_deploy = {
     .name = "deploy",
+    .is_main = true,
     .arguments = "",
     .summary = "install or upgrade agents over SSH, and prepare PostgreSQL",
     .text =
@@ -128,6 +129,7 @@ const struct command command_deploy = {
 
 const struct command command_undeploy = {
     .name = "undeploy",
+    .is_main = true,
     .arguments = "",
     .summary = "remove what deploy added",
     .text =

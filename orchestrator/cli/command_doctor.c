@@ -7,6 +7,7 @@
 #include "lib/base/quote.h"
 #include "orchestrator/audit/production.h"
 #include "orchestrator/cli/access.h"
+#include "orchestrator/cli/manual.h"
 #include "orchestrator/cli/next.h"
 #include "orchestrator/doctor/doctor.h"
 
@@ -77,6 +78,31 @@ static void print_next(struct arena *arena, const struct invocation *invocation,
     next_command(buffer_text(&before), buffer_text(&words));
 }
 
+static const char *severity_text(const struct audit_rule *rule)
+{
+    static const char *const words[] = {[AUDIT_WARNING] = "warning",
+                                        [AUDIT_ERROR] = "error",
+                                        [AUDIT_REFUSAL] = "error, refuses a run"};
+
+    return rule->severity == AUDIT_NOTE ? "note" : words[rule->severity];
+}
+
+static int print_rules(void)
+{
+    OWNED_BUFFER struct buffer text = BUFFER(1024 * 1024);
+
+    for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++) {
+            buffer_printf(&text, "%s%s: %s%s\n", text.length > 0 ? "\n" : "", rule->id,
+                          severity_text(rule), rule->access == WITH_URL ? ", only with a URL" : "");
+            manual_entry(&text, "  when", rule->when);
+            manual_entry(&text, "  why", rule->why);
+            manual_entry(&text, "  fix", rule->fix);
+        }
+    fputs(buffer_text(&text), stdout);
+    return EXIT_PASS;
+}
+
 static int run_doctor(const struct invocation *invocation)
 {
     OWNED_ARENA struct arena *arena = arena_new();
@@ -84,6 +110,8 @@ static int run_doctor(const struct invocation *invocation)
     const char *run = NULL;
     struct error err = {0};
 
+    if (invocation_flag(invocation, "rules"))
+        return print_rules();
     if (access_topology(arena, invocation, NULL, &topology, &err) != STATUS_OK ||
         files_run_id(arena, "doctor", &run, &err) != STATUS_OK)
         return command_fail(&err);
@@ -103,6 +131,7 @@ static const struct command_option options[] = {
      .group = FOR_OUTPUT,
      .help = "print the result as JSON (schema ordeal/doctor-1)"},
     OPTION_PRODUCTION,
+    {.name = "rules", .help = "describe all rules, without looking at a cluster"},
     {.name = "verbose",
      .group = FOR_OUTPUT,
      .letter = 'v',
@@ -112,6 +141,7 @@ static const struct command_option options[] = {
 
 const struct command command_doctor = {
     .name = "doctor",
+    .is_main = true,
     .arguments = "",
     .summary = "audit the cluster's settings, and show which faults work",
     .text = "Checks PostgreSQL, the HA manager and its rewind login, the archive, the hosts and "

@@ -5,7 +5,9 @@
 
 #include "faults/fault.h"
 #include "lib/base/owned.h"
+#include "lib/data/wrap.h"
 #include "orchestrator/cli/command.h"
+#include "orchestrator/cli/manual.h"
 
 enum { TEXT_MAX = 64 * 1024, NAMES_MAX = 256 };
 
@@ -113,62 +115,63 @@ static void list_as_text(void)
         printf("%-26s %s\n", (*fault)->name, (*fault)->summary);
 }
 
-static void print_line(const char *what, const char *text)
-{
-    if (text != NULL)
-        printf("%-12s %s\n", what, text);
-}
-
-static void print_needs(const struct fault *fault)
+static void put_needs(struct buffer *text, const struct fault *fault)
 {
     const char *title = "needs";
 
     for (const struct fault_need *need = fault_need_list(); need->name != NULL; need++)
         if ((fault->needs & need->bit) != 0) {
-            print_line(title, need->text);
+            manual_entry(text, title, need->text);
             title = "";
         }
+    manual_entry(text, title, fault->manual.requires);
 }
 
-static void print_metrics(const char *title, const struct fault_metric *metric)
+static void put_metrics(struct buffer *text, const char *title, const struct fault_metric *metric)
 {
     if (metric != NULL)
-        printf("\n%s\n", title);
+        buffer_printf(text, "\n%s\n", title);
     for (; metric != NULL && metric->key != NULL; metric++)
-        printf("  %s%s%s%s\n", metric->label, metric->unit[0] != '\0' ? " (" : "", metric->unit,
-               metric->unit[0] != '\0' ? ")" : "");
+        buffer_printf(text, "  %s%s%s%s\n", metric->label, metric->unit[0] != '\0' ? " (" : "",
+                      metric->unit, metric->unit[0] != '\0' ? ")" : "");
 }
 
 static enum status describe(const struct fault *fault, struct error *err)
 {
-    OWNED_BUFFER struct buffer help = BUFFER(TEXT_MAX);
-    OWNED_BUFFER struct buffer example = BUFFER(TEXT_MAX);
+    OWNED_ARENA struct arena *arena = arena_new();
+    OWNED_BUFFER struct buffer text = BUFFER(TEXT_MAX);
 
-    TRY(fault_example_command(fault, EXAMPLE_DOCUMENTED, &example, err));
-    printf("%s: %s\n\n", fault->name, fault->summary);
-    print_line("run by", fault->executor == EXECUTE_POWER ? "the power agent"
-                                                          : "the agent of the target node");
-    print_line("duration",
-               fault->holds ? "active until undone; \"for\" is required" : "none (one-shot fault)");
-    print_line("reversible", fault->reversible ? "yes" : "no");
-    print_line("recovery", fault->restores);
-    print_line("can lose", fault->loses);
-    print_line("at risk", fault_cost_text(fault->cost));
-    print_line("application", fault->application_data);
+    buffer_printf(&text, "%s: ", fault->name);
+    wrap_text(&text, fault->summary, 2, 100);
+    buffer_puts(&text, "\n");
+    manual_entry(&text, "stands for", fault->manual.models);
+    manual_entry(&text, "effect", fault->manual.effect);
+    manual_entry(&text, "run by", fault->executor == EXECUTE_POWER ? "the power agent" : NULL);
+    manual_entry(&text, "duration",
+                 fault->holds ? "active until undone; \"for\" is required"
+                              : "none (one-shot fault)");
+    manual_entry(&text, "verified", fault->manual.verified);
+    manual_entry(&text, "undo", fault->manual.undo);
+    manual_entry(&text, "reversible", fault->reversible ? "yes" : "no");
+    manual_entry(&text, "recovery", fault->restores);
+    manual_entry(&text, "can lose", fault->loses);
+    manual_entry(&text, "at risk", fault_cost_text(fault->cost));
+    manual_entry(&text, "application", fault->application_data);
     if (fault->excludes != NULL)
-        printf("%-12s other faults of group \"%s\" on the same target\n", "excludes",
-               fault->excludes);
-    print_line("observed",
-               fault->witness != NULL ? "by that agent and from another node" : "by that agent");
-    print_needs(fault);
-    print_line("limitation", fault->limitation);
-    param_help(fault->params, &help);
-    printf("\nparameters\n%s", buffer_text(&help));
+        manual_entry(&text, "excludes",
+                     arena_printf(arena, "other faults of group \"%s\" on the same target",
+                                  fault->excludes));
+    put_needs(&text, fault);
+    manual_entry(&text, "limitation", fault->limitation);
+    buffer_puts(&text, "\nparameters\n");
+    param_help(fault->params, &text);
     if (fault->metrics != NULL) {
-        print_metrics("metrics", fault->metrics->totals);
-        print_metrics("metrics of each phase", fault->metrics->columns);
+        put_metrics(&text, "metrics", fault->metrics->totals);
+        put_metrics(&text, "metrics of each phase", fault->metrics->columns);
     }
-    printf("\nexample (on the default lab)\n  ordeal %s\n", buffer_text(&example));
+    buffer_puts(&text, "\nexample (on the default lab)\n  ordeal ");
+    TRY(fault_example_command(fault, EXAMPLE_DOCUMENTED, &text, err));
+    puts(buffer_text(&text));
     return STATUS_OK;
 }
 
@@ -225,10 +228,9 @@ const struct command command_faults = {
     .minimum = 0,
     .maximum = 1,
     .summary = "list the faults that Ordeal can inject, or describe one",
-    .text = "Without NAME, prints one line for each fault. With NAME, prints which agent runs the "
-            "fault, whether it has a duration, what can be lost, how service is restored, which "
-            "faults it excludes, what it needs, its limitation, parameters and metrics, and an "
-            "example. The pages in docs/faults compare each fault with similar ones.",
+    .text = "With NAME, prints what the fault does, how Ordeal verifies and undoes it, what it can "
+            "lose, what it needs, its parameters and an example. docs/faults.md has what several "
+            "faults share.",
     .options = options,
     .run = run,
 };

@@ -214,6 +214,7 @@ static const struct command_option halt_options[] = {
 
 const struct command command_halt = {
     .name = "halt",
+    .is_main = true,
     .arguments = "",
     .summary = "emergency stop: undo all faults and block new ones",
     .text = "Sets the emergency stop on every node of the topology, even during a run. Active "

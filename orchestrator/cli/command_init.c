@@ -358,6 +358,7 @@ static const struct command_option options[] = {
 
 const struct command command_init = {
     .name = "init",
+    .is_main = true,
     .arguments = "[[USER@]HOST...]",
     .minimum = 0,
     .maximum = -1,

@@ -141,6 +141,7 @@ static const struct command_option up_options[] = {
 
 const struct command command_lab_up = {
     .name = "lab up",
+    .is_main = true,
     .arguments = "",
     .summary = "start a lab: a replicated PostgreSQL cluster on this host",
     .text = "Creates the nodes of a lab file (schema ordeal/lab-1; default: lab-quorum.yaml), each "
@@ -175,6 +176,7 @@ static int run_down(const struct invocation *invocation)
 
 const struct command command_lab_down = {
     .name = "lab down",
+    .is_main = true,
     .arguments = "",
     .summary = "stop a lab and remove it",
     .text =

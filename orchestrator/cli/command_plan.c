@@ -141,6 +141,7 @@ static const struct command_option options[] = {
 
 const struct command command_plan = {
     .name = "plan",
+    .is_main = true,
     .arguments = "SCENARIO|PROFILE",
     .minimum = 1,
     .maximum = 1,

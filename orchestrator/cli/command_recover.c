@@ -365,6 +365,7 @@ static const struct command_option options[] = {
 
 const struct command command_recover = {
     .name = "recover",
+    .is_main = true,
     .arguments = "[RUN]",
     .minimum = 0,
     .maximum = 1,

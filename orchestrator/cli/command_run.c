@@ -188,6 +188,7 @@ static const struct command_option options[] = {
 
 const struct command command_run = {
     .name = "run",
+    .is_main = true,
     .arguments = "SCENARIO|PROFILE",
     .minimum = 1,
     .maximum = 1,

@@ -26,6 +26,7 @@
 /* Of a fault's needs, these are met by the scenario's own workload. */
 enum { OF_WORKLOAD = NEEDS_SESSION | NEEDS_CPU_LOAD | NEEDS_CHANGED_PAGES | NEEDS_WRITE_LOAD };
 
+enum { FAILOVER_MS = 30000 }; /* about what Patroni needs for a lost node */
 enum { BRIEF_WIDTH = 80, BRIEF_TITLE_COLUMN = 24 };
 
 /* Every other shipped profile is a topic. */
@@ -119,7 +120,8 @@ static int64_t duration_ms(struct scenario *scenario)
         step->hold_ms = step->end->ends_soon ? step->settle_ms : step->hold_ms;
         step->pause_ms = step->end->ends_soon ? 0 : step->pause_ms;
     }
-    return scenario->repeat * engine_expected_ms(scenario);
+    return scenario->repeat *
+           (engine_expected_ms(scenario) + (scenario_may_fail_over(scenario) ? FAILOVER_MS : 0));
 }
 
 static int64_t profile_ms(const struct profile *profile)
@@ -276,6 +278,23 @@ static enum status list_all(struct arena *arena, bool verbose, struct error *err
     return STATUS_OK;
 }
 
+/* The comment with which a file begins says what it simulates. It is no part of its digest. */
+static void print_comment(struct arena *arena, const char *path)
+{
+    OWNED_FILE FILE *file = fopen(path, "re");
+    const char *before = "\n";
+    char line[1024];
+
+    while (file != NULL && fgets(line, sizeof line, file) != NULL && line[0] == '#') {
+        if (strstr(line, "SPDX-License-Identifier") != NULL || strstr(line, "$schema=") != NULL)
+            continue;
+        const char *text = line + strspn(line, "# ");
+        printf("%s  %s\n", before,
+               terminal_plain(arena_strndup(arena, text, strcspn(text, "\r\n"))));
+        before = "";
+    }
+}
+
 static enum status list_file(struct arena *arena, const char *name, struct error *err)
 {
     struct scenario_file file = {0};
@@ -283,11 +302,12 @@ static enum status list_file(struct arena *arena, const char *name, struct error
     TRY(files_scenario(arena, name, NULL, &file, err));
     if (file.profile == NULL) {
         print_scenarios(arena, &file.scenario, 1);
-        return STATUS_OK;
+    } else {
+        print_scenarios(arena, file.profile->scenarios, file.profile->count);
+        printf("\n%-34s %8s\n", "PROFILE", "DURATION");
+        print_profile(arena, file.profile);
     }
-    print_scenarios(arena, file.profile->scenarios, file.profile->count);
-    printf("\n%-34s %8s\n", "PROFILE", "DURATION");
-    print_profile(arena, file.profile);
+    print_comment(arena, scenario_find(arena, name));
     return STATUS_OK;
 }
 
@@ -358,13 +378,13 @@ const struct command command_scenarios = {
         "A profile is a list of scenarios. The profiles smoke, standard and full are three levels "
         "of testing; each other one covers a topic. A terminal shows the profiles and the names of "
         "the scenarios. A pipe also gets each scenario's duration, needs and title.\n\n"
-        "With PROFILE, only its scenarios are described. It is a shipped name or a file, and may "
-        "also be a single scenario. The command does not connect to a cluster.\n\n"
+        "With PROFILE, only its scenarios are described, with the comment of its file. It is a "
+        "shipped name or a file, and may also be a single scenario.\n\n"
         "Any other WORD, such as swap or oom, lists the shipped scenarios with a word that begins "
         "with it "
         "in their name, title or description. Case is ignored.\n\n"
-        "The duration is an estimate for a promised failover time of 30 s. It leaves out actions, "
-        "restores and the wait for a failover. A scenario that does not need agents also runs "
+        "The duration is an estimate for a small cluster whose failovers take 30 s. It leaves out "
+        "actions and restores. A scenario that does not need agents also runs "
         "through a connection string. `ordeal plan` shows what it would do on your cluster.",
     .options = options,
     .run = run,

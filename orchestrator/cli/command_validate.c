@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: MIT */
-/* `ordeal validate` and `ordeal schema`: the errors and the form of the files that users write. */
+/* `ordeal validate`: the errors in the files that users write. */
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
-#include "lib/data/yaml_schema.h"
 #include "orchestrator/cli/files.h"
 #include "orchestrator/input/kinds.h"
 
@@ -74,38 +73,4 @@ const struct command command_validate = {
         "host names. The FILE - is standard input.",
     .options = options,
     .run = run_validate,
-};
-
-static int run_schema(const struct invocation *invocation)
-{
-    const char *name = invocation_argument(invocation, 0);
-    struct error err = {0};
-
-    for (const struct input_kind *kind = input_kinds; kind->name != NULL; kind++) {
-        if (name == NULL) {
-            puts(kind->name);
-        } else if (strcmp(name, kind->name) == 0 || strcmp(name, kind->format) == 0) {
-            OWNED_JSON json_t *schema = yaml_schema_of_file(kind->format, kind->fields);
-
-            files_print_json(schema);
-            return EXIT_PASS;
-        }
-    }
-    if (name == NULL)
-        return EXIT_PASS;
-    error_set(&err, STATUS_USAGE, "unknown kind of file \"%s\"", name);
-    error_hint(&err, "\"ordeal schema\" lists the kinds.");
-    return command_fail(&err);
-}
-
-const struct command command_schema = {
-    .name = "schema",
-    .arguments = "[KIND]",
-    .minimum = 0,
-    .maximum = 1,
-    .summary = "print the JSON schema of a kind of input file, for editors",
-    .text =
-        "Without KIND, lists the kinds. An editor that knows the schema completes keys, faults, "
-        "checks and their parameters. Only \"ordeal validate\" finds every error.",
-    .run = run_schema,
 };

@@ -153,6 +153,7 @@ static const struct command_option options[] = {
 
 const struct command command_verify = {
     .name = "verify",
+    .is_main = true,
     .arguments = "DIR",
     .minimum = 1,
     .maximum = 1,

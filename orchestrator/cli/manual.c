@@ -24,7 +24,6 @@ enum { UNGROUPED_OPTIONS_MAX = 7 };
 /* An entry is either the heading of a task or one of its commands. */
 static const struct entry {
     const char *task;
-    bool names_only; /* the overview has one line for all commands of this task */
     const struct command *command;
 } contents[] = {
 #define TASK(...) {.task = __VA_ARGS__},
@@ -82,27 +81,43 @@ static void put_row(struct buffer *text, const char *name, size_t column, const 
     wrap_text(text, description, column, help_width());
 }
 
-static void put_task(struct buffer *text, const struct entry *task)
+void manual_entry(struct buffer *text, const char *label, const char *words)
 {
-    buffer_printf(text, "\n%s\n", task->task);
-    for (const struct entry *at = task + 1; at < CONTENTS_END && at->command != NULL; at++)
-        if (task->names_only)
-            buffer_printf(text, "%s%s", at == task + 1 ? "  " : ", ", at->command->name);
-        else
-            put_row(text, at->command->name, COMMAND_COLUMN, at->command->summary);
-    buffer_puts(text, task->names_only ? "\n" : "");
+    enum { COLUMN = 13 };
+
+    if (words == NULL)
+        return;
+    buffer_printf(text, "%-*s", COLUMN, label);
+    wrap_text(text, words, COLUMN, help_width());
 }
 
-void manual_overview(struct buffer *text)
+static void put_task(struct buffer *text, const struct entry *task, bool all)
+{
+    size_t listed = 0;
+
+    for (const struct entry *at = task + 1; at < CONTENTS_END && at->command != NULL; at++) {
+        if (!all && !at->command->is_main)
+            continue;
+        if (listed++ == 0)
+            buffer_printf(text, "\n%s\n", task->task);
+        put_row(text, at->command->name, COMMAND_COLUMN, at->command->summary);
+    }
+}
+
+void manual_overview(bool all, struct buffer *text)
 {
     wrap_text(text, purpose, 0, help_width());
     buffer_puts(text, "\nusage: ordeal COMMAND [OPTION]... [ARGUMENT]...\n");
     for (const struct entry *entry = contents; entry < CONTENTS_END; entry++)
         if (entry->command == NULL)
-            put_task(text, entry);
+            put_task(text, entry, all);
     buffer_puts(text, "\nget help\n");
     put_row(text, "help COMMAND", COMMAND_COLUMN,
             "describe a command and its options, as does COMMAND --help");
+    if (!all) {
+        put_row(text, "help --all", COMMAND_COLUMN, "list all commands, and the exit codes");
+        return;
+    }
     put_row(text, "--manual", COMMAND_COLUMN,
             "print the manual page (ordeal --manual | man -l -);\n"
             "--manual=markdown prints it in Markdown");
@@ -151,8 +166,9 @@ static void option_name(const struct command_option *option, char *name, size_t 
              option->value != NULL ? option->value : "");
 }
 
-/* Calls `put_heading` for each group that has options, and then `put_option` for each of them. */
+/* Calls `put_heading` for each group before `end` that has options, then `put_option` for each. */
 static void put_options(struct buffer *text, const struct command_option *options,
+                        enum option_group end,
                         void (*put_heading)(struct buffer *, const char *heading),
                         void (*put_option)(struct buffer *, const char *name, const char *help))
 {
@@ -160,7 +176,7 @@ static void put_options(struct buffer *text, const struct command_option *option
 
     while (options != NULL && options[count].name != NULL)
         count++;
-    for (enum option_group group = FOR_COMMAND; group < OPTION_GROUP_COUNT; group++)
+    for (enum option_group group = FOR_COMMAND; group < end; group++)
         for (size_t i = 0, listed = 0; i < count; i++) {
             enum option_group own = count > UNGROUPED_OPTIONS_MAX ? options[i].group : FOR_COMMAND;
             char name[80];
@@ -191,16 +207,23 @@ static void help_option(struct buffer *text, const char *name, const char *help)
     put_row(text, name, OPTION_COLUMN, help);
 }
 
-void manual_command(const struct command *command, struct buffer *text)
+void manual_command(const struct command *command, bool all, struct buffer *text)
 {
-    OWNED_BUFFER struct buffer description = BUFFER(65536);
+    OWNED_BUFFER struct buffer description = BUFFER(65536), rest = BUFFER(65536);
+    enum option_group end = all || !command->is_main ? OPTION_GROUP_COUNT : FOR_URL;
 
     buffer_puts(text, "usage: ");
     put_usage(text, command);
     buffer_puts(text, "\n");
     describe(command, &description);
     wrap_text(text, buffer_text(&description), 0, help_width());
-    put_options(text, command->options, help_heading, help_option);
+    size_t before = text->length;
+    put_options(text, command->options, end, help_heading, help_option);
+    put_options(&rest, command->options, OPTION_GROUP_COUNT, help_heading, help_option);
+    if (rest.length > text->length - before)
+        buffer_printf(text,
+                      "\n`ordeal help --all %s` adds the options for a URL and for actions.\n",
+                      command->name);
 }
 
 /* ---- the manual page ---- */
@@ -256,7 +279,7 @@ static void page_command(const struct command *command, struct buffer *text)
     buffer_puts(text, "\n");
     roff(text, buffer_text(&description));
     buffer_puts(text, "\n");
-    put_options(text, command->options, page_heading, page_option);
+    put_options(text, command->options, OPTION_GROUP_COUNT, page_heading, page_option);
 }
 
 void manual_page(struct buffer *text)
@@ -327,12 +350,12 @@ static void markdown_command(const struct command *command, struct buffer *text)
     describe(command, &description);
     markdown(text, buffer_text(&description));
     buffer_puts(text, "\n");
-    put_options(text, command->options, markdown_heading, markdown_option);
+    put_options(text, command->options, OPTION_GROUP_COUNT, markdown_heading, markdown_option);
 }
 
 void manual_markdown(struct buffer *text)
 {
-    buffer_puts(text, "# Command reference\n\n`ordeal COMMAND --help` prints the same text.\n");
+    buffer_puts(text, "# Command reference\n\n`ordeal help --all COMMAND` prints the same text.\n");
     for (const struct entry *entry = contents; entry < CONTENTS_END; entry++)
         if (entry->command == NULL)
             buffer_printf(text, "\n## %c%s\n", toupper((unsigned char) entry->task[0]),

@@ -9,13 +9,16 @@
 #include "lib/base/version.h"
 #include "orchestrator/cli/command.h"
 
-void manual_overview(struct buffer *text);
+/* Without `all`, these two show only the way to a certificate. */
+void manual_overview(bool all, struct buffer *text);
 /* A group is the first of a command's two words, such as "lab". */
 bool manual_in_group(const struct command *command, const char *group);
 void manual_group(const char *group, struct buffer *text);
-void manual_command(const struct command *command, struct buffer *text);
+void manual_command(const struct command *command, bool all, struct buffer *text);
 void manual_page(struct buffer *text); /* roff, section 1 */
 void manual_markdown(struct buffer *text);
 void manual_completion(struct buffer *text); /* bash */
+/* A label and its wrapped text, in a description of a fault, check or rule. Skips a NULL text. */
+void manual_entry(struct buffer *text, const char *label, const char *words);
 
 #endif

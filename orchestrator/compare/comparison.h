@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Rounds on two servers, A and B, compared measure by measure;
- * docs/how-to/compare-configurations.md.
+ * docs/tuning.md.
  *
  *     comparison.rounds[i] = ...                            two runs each
  *     comparison_judge(arena, &comparison, 1);

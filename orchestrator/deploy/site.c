@@ -26,7 +26,7 @@ enum status site_open(struct arena *arena, const struct topology *topology, stru
     if (topology->database.data != NULL && strstr(topology->database.data, NODE_MARK) != NULL) {
         error_set(err, STATUS_REFUSED,
                   "deploy and undeploy do not support " NODE_MARK " in database.data");
-        error_hint(err, "Set up such a cluster by hand; see docs/how-to/set-up-by-hand.md.");
+        error_hint(err, "Set up such a cluster by hand; see docs/deploy.md.");
         return STATUS_REFUSED;
     }
     TRY(ssh_client_new(arena, &topology->ssh, &client, err));

@@ -19,7 +19,7 @@ struct texts change_limits(const struct facts *facts)
     if (facts->ha->driver->uses_dcs)
         LIST_ADD(facts->arena, limits,
                  "A primary whose drive hangs keeps the leader lock. That needs a watchdog and "
-                 "the drive probe (docs/how-to/survive-a-hung-drive.md).");
+                 "drive-probe (see docs/certify.md).");
     LIST_ADD(facts->arena, limits,
              "After a link has flapped, a standby can wait for net.ipv4.tcp_keepalive_time, by "
              "default 2 hours. Lower it on each member (docs/recommended.md).");

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The figures of a run by which servers are compared (docs/how-to/compare-configurations.md): how
+ * The figures of a run by which servers are compared (docs/tuning.md): how
  * its workload was served before the method and in its pauses, what its outages cost, and what
  * stresses of connections measured.
  */

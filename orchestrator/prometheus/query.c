@@ -15,10 +15,14 @@ enum { QUERY_BYTES_MAX = 2000 }; /* three times as many in a URL, of which proxi
 
 const struct yaml_field prometheus_query_fields[] = {
     PROMETHEUS_SERVER_FIELDS(KEY),
-    KEY("query", YAML_TEXT, query, .required = true),
-    KEY("interval", YAML_DURATION, interval_ms, .minimum = 200, .maximum = MINUTE_MS),
-    KEY("for", YAML_DURATION, for_ms, .minimum = 0, .maximum = HOUR_MS),
-    KEY("no-answer-for", YAML_DURATION, no_answer_for_ms, .minimum = 1000, .maximum = HOUR_MS),
+    KEY("query", YAML_TEXT, query, .required = true,
+        .help = "an instant query, which fires when it returns any series"),
+    KEY("interval", YAML_DURATION, interval_ms, .minimum = 200, .maximum = MINUTE_MS,
+        .help = "time between requests; default 1s"),
+    KEY("for", YAML_DURATION, for_ms, .minimum = 0, .maximum = HOUR_MS,
+        .help = "how long the query must fire; default 0"),
+    KEY("no-answer-for", YAML_DURATION, no_answer_for_ms, .minimum = 1000, .maximum = HOUR_MS,
+        .help = "a longer silence aborts the run; default 15s, or 3 intervals"),
     {.type = YAML_END},
 };
 

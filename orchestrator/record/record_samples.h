@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: MIT */
 /*
- * The samples of a run (docs/run-directory.md, "samples"). Loading indexes each file by the
+ * The samples of a run (orchestrator/record/README.md). Loading indexes each file by the
  * timestamps of its lines. A line is parsed when a cursor first reaches it, or a visitor asks for
  * it.
  *

@@ -2,7 +2,7 @@
 /*
  * Is a node as it was? Two fingerprints of it (node.fingerprint) compared item by
  * item. A pure function: what differs, in words, and the command that puts it back
- * (docs/residue.md).
+ * (docs/recover.md).
  *
  *     json_t *found = residue_differences(&(struct residue_question){...});
  *

@@ -2,7 +2,7 @@
 /*
  * Insides of residue.c: what it knows of each section of a fingerprint. A new section gets one
  * entry in residue_host.c, residue_network.c, residue_postgres.c or residue_manager.c, and a line
- * in docs/residue.md.
+ * in docs/recover.md.
  */
 #ifndef ORDEAL_ORCHESTRATOR_RESIDUE_CLASS_H
 #define ORDEAL_ORCHESTRATOR_RESIDUE_CLASS_H

@@ -47,23 +47,37 @@ struct sections {
 
 const struct yaml_field scenario_file_fields[] = {
     SECTION("schema", YAML_TEXT, schema, .required = true),
-    SECTION("title", YAML_TEXT, title, .required = true),
-    SECTION("description", YAML_TEXT, description),
-    SECTION("seed", YAML_INTEGER, seed),
-    SECTION("repeat", YAML_NODE, repeat, .schema = scenario_schema_repeat),
-    SECTION("workload", YAML_NODE, workload, .schema = scenario_schema_workload),
-    SECTION("loads", YAML_NODE, loads, .fields = scenario_load_fields, .list = true),
-    SECTION("needs-load", YAML_BOOLEAN, needs_load),
-    SECTION("probes", YAML_NODE, probes, .schema = scenario_schema_probes),
-    SECTION("steady-state", YAML_NODE, steady, .fields = scenario_steady_fields, .list = true),
-    SECTION("baseline", YAML_NODE, baseline, .fields = scenario_baseline_fields),
+    SECTION("title", YAML_TEXT, title, .required = true, .help = "one line for lists and reports"),
+    SECTION("description", YAML_TEXT, description,
+            .help = "more text for the report and the search"),
+    SECTION("seed", YAML_INTEGER, seed,
+            .help = "decides all random choices; default random, and logged"),
+    SECTION("repeat", YAML_NODE, repeat, .schema = scenario_schema_repeat,
+            .help = "a number of runs, or the keys below"),
+    SECTION("workload", YAML_NODE, workload, .schema = scenario_schema_workload,
+            .help = "Ordeal's own transactions"),
+    SECTION("loads", YAML_NODE, loads, .fields = scenario_load_fields, .list = true,
+            .help = "up to 8 user loads: your own pgbench scripts or programs"),
+    SECTION("needs-load", YAML_BOOLEAN, needs_load,
+            .help = "without a stated load, yes writes as much WAL as the cluster follows"),
+    SECTION("probes", YAML_NODE, probes, .schema = scenario_schema_probes,
+            .help = "Ordeal's test writes"),
+    SECTION("steady-state", YAML_NODE, steady, .fields = scenario_steady_fields, .list = true,
+            .help = "conditions that must hold before and after the steps"),
+    SECTION("baseline", YAML_NODE, baseline, .fields = scenario_baseline_fields,
+            .help = "the measured time before the first step"),
     SECTION("method", YAML_NODE, method, .schema = scenario_schema_step, .list = true,
-            .required = true),
-    SECTION("recovery", YAML_NODE, recovery, .fields = scenario_recovery_fields),
-    SECTION("stop-conditions", YAML_NODE, stops, .schema = scenario_schema_stop, .list = true),
-    SECTION("minimum-exposure", YAML_INTEGER, minimum_exposure),
-    SECTION("ha", YAML_NODE, ha, .fields = scenario_ha_fields),
-    SECTION("checks", YAML_NODE, checks, .schema = scenario_schema_checks),
+            .required = true, .help = "the steps; [] is a control run"),
+    SECTION("recovery", YAML_NODE, recovery, .fields = scenario_recovery_fields,
+            .help = "the wait for a healthy cluster"),
+    SECTION("stop-conditions", YAML_NODE, stops, .schema = scenario_schema_stop, .list = true,
+            .help = "conditions and Prometheus queries that abort the run"),
+    SECTION("minimum-exposure", YAML_INTEGER, minimum_exposure,
+            .help = "commits that the second before a fault needs; default 1"),
+    SECTION("ha", YAML_NODE, ha, .fields = scenario_ha_fields,
+            .help = "Ordeal's share in a failover"),
+    SECTION("checks", YAML_NODE, checks, .schema = scenario_schema_checks,
+            .help = "the checks that count, with their parameters; see `ordeal checks`"),
     {.type = YAML_END},
 };
 
@@ -71,13 +85,16 @@ const struct yaml_field scenario_file_fields[] = {
     {.name = key, .type = kind, .offset = offsetof(struct scenario, member), __VA_ARGS__}
 
 const struct yaml_field scenario_repeat_fields[] = {
-    MEMBER("times", YAML_INTEGER, repeat, .required = true, .minimum = 1, .maximum = REPEAT_MAX),
-    MEMBER("spread", YAML_DURATION, spread_ms, .minimum = 0, .maximum = HOUR_MS),
+    MEMBER("times", YAML_INTEGER, repeat, .required = true, .minimum = 1, .maximum = REPEAT_MAX,
+           .help = "number of runs"),
+    MEMBER("spread", YAML_DURATION, spread_ms, .minimum = 0, .maximum = HOUR_MS,
+           .help = "the steps are delayed by offsets that are spread evenly over this time"),
     {.type = YAML_END},
 };
 
 const struct yaml_field scenario_baseline_fields[] = {
-    MEMBER("for", YAML_DURATION, baseline_ms, .minimum = 1000, .maximum = HOUR_MS),
+    MEMBER("for", YAML_DURATION, baseline_ms, .minimum = 1000, .maximum = HOUR_MS,
+           .help = "its duration; default 5s"),
     {.type = YAML_END},
 };
 
@@ -122,11 +139,15 @@ struct recovery_fields {
 };
 
 const struct yaml_field scenario_recovery_fields[] = {
-    {.name = "timeout", .type = YAML_NODE, .offset = offsetof(struct recovery_fields, timeout)},
+    {.name = "timeout",
+     .type = YAML_NODE,
+     .offset = offsetof(struct recovery_fields, timeout),
+     .help = "counts from the last undo; default recovery-limit"},
     {.name = "settle",
      .type = YAML_DURATION,
      .offset = offsetof(struct recovery_fields, settle_ms),
-     .maximum = HOUR_MS},
+     .maximum = HOUR_MS,
+     .help = "for how long the load goes on after the last step; default 3s"},
     {.type = YAML_END},
 };
 
@@ -149,7 +170,10 @@ struct ha_fields {
 };
 
 const struct yaml_field scenario_ha_fields[] = {
-    {.name = "acts", .type = YAML_BOOLEAN, .offset = offsetof(struct ha_fields, acts)},
+    {.name = "acts",
+     .type = YAML_BOOLEAN,
+     .offset = offsetof(struct ha_fields, acts),
+     .help = "no makes Ordeal only observe; default as the topology says"},
     {.type = YAML_END},
 };
 
@@ -301,17 +325,20 @@ struct use_fields {
     {.name = key, .type = kind, .offset = offsetof(struct use_fields, member), __VA_ARGS__}
 
 const struct yaml_field scenario_steady_fields[] = {
-    USE("probe", YAML_TEXT, probe, .schema = scenario_schema_probe_name, .required = true),
-    USE("at-least", YAML_TEXT, least),
-    USE("at-most", YAML_TEXT, most),
+    USE("probe", YAML_TEXT, probe, .schema = scenario_schema_probe_name, .required = true,
+        .help = "name of the condition, such as writes.rate"),
+    USE("at-least", YAML_TEXT, least, .help = "its lower limit"),
+    USE("at-most", YAML_TEXT, most, .help = "its upper limit"),
     {.type = YAML_END},
 };
 
 const struct yaml_field scenario_stop_fields[] = {
-    USE("probe", YAML_TEXT, probe, .schema = scenario_schema_probe_name, .required = true),
-    USE("at-least", YAML_TEXT, least),
-    USE("at-most", YAML_TEXT, most),
-    USE("false-for", YAML_NODE, false_for, .required = true),
+    USE("probe", YAML_TEXT, probe, .schema = scenario_schema_probe_name, .required = true,
+        .help = "name of the condition, one of writes.*"),
+    USE("at-least", YAML_TEXT, least, .help = "its lower limit"),
+    USE("at-most", YAML_TEXT, most, .help = "its upper limit"),
+    USE("false-for", YAML_NODE, false_for, .required = true,
+        .help = "for how long it may be false"),
     {.type = YAML_END},
 };
 
@@ -517,12 +544,16 @@ struct profile_fields {
 
 const struct yaml_field profile_file_fields[] = {
     PROFILE("schema", YAML_TEXT, schema, .required = true),
-    PROFILE("title", YAML_TEXT, title, .required = true),
-    PROFILE("description", YAML_TEXT, description),
-    PROFILE("scenarios", YAML_TEXTS, scenarios, .required = true),
-    PROFILE("optional", YAML_TEXTS, optional),
-    PROFILE("where-possible", YAML_TEXTS, where_possible),
-    PROFILE("checks", YAML_NODE, checks, .schema = scenario_schema_checks),
+    PROFILE("title", YAML_TEXT, title, .required = true, .help = "one line for lists and reports"),
+    PROFILE("description", YAML_TEXT, description, .help = "more text for the report"),
+    PROFILE("scenarios", YAML_TEXTS, scenarios, .required = true,
+            .help = "in order; each is looked up beside the profile, then among the shipped ones"),
+    PROFILE("optional", YAML_TEXTS, optional,
+            .help = "scenarios that are skipped if the cluster lacks what they need"),
+    PROFILE("where-possible", YAML_TEXTS, where_possible,
+            .help = "also skipped if a policy or a host rules them out, even with --strict"),
+    PROFILE("checks", YAML_NODE, checks, .schema = scenario_schema_checks,
+            .help = "parameters that override those of each scenario that names the check"),
     {.type = YAML_END},
 };
 

@@ -152,13 +152,19 @@ struct pgbench_fields {
 };
 
 static const struct yaml_field pgbench_fields[] = {
-    KEY(pgbench_fields, "scripts", YAML_NODE, scripts, .required = true),
-    KEY(pgbench_fields, "clients", YAML_INTEGER, clients, .minimum = 1, .maximum = CLIENTS_MAX),
-    KEY(pgbench_fields, "threads", YAML_INTEGER, threads, .minimum = 1, .maximum = CLIENTS_MAX),
-    KEY(pgbench_fields, "rate", YAML_TEXT, rate),
-    KEY(pgbench_fields, "protocol", YAML_CHOICE, protocol, .choices = "simple|extended|prepared"),
-    KEY(pgbench_fields, "connect", YAML_BOOLEAN, connect),
-    KEY(pgbench_fields, "variables", YAML_NODE, variables),
+    KEY(pgbench_fields, "scripts", YAML_NODE, scripts, .required = true,
+        .help =
+            "file names, or mappings with weight and one of file, sql and builtin; 256 KiB in all"),
+    KEY(pgbench_fields, "clients", YAML_INTEGER, clients, .minimum = 1, .maximum = CLIENTS_MAX,
+        .help = "as --client; default 1"),
+    KEY(pgbench_fields, "threads", YAML_INTEGER, threads, .minimum = 1, .maximum = CLIENTS_MAX,
+        .help = "as --jobs; default 1"),
+    KEY(pgbench_fields, "rate", YAML_TEXT, rate, .help = "of all clients together; default max"),
+    KEY(pgbench_fields, "protocol", YAML_CHOICE, protocol, .choices = "simple|extended|prepared",
+        .help = "default simple"),
+    KEY(pgbench_fields, "connect", YAML_BOOLEAN, connect,
+        .help = "yes opens a connection for each transaction"),
+    KEY(pgbench_fields, "variables", YAML_NODE, variables, .help = "a mapping, for --define"),
     {.type = YAML_END},
 };
 
@@ -218,13 +224,17 @@ struct load_fields {
 };
 
 const struct yaml_field scenario_load_fields[] = {
-    KEY(load_fields, "name", YAML_TEXT, name, .required = true),
-    KEY(load_fields, "pgbench", YAML_NODE, pgbench, .fields = pgbench_fields),
-    KEY(load_fields, "command", YAML_TEXTS, command),
-    KEY(load_fields, "node", YAML_TEXT, node),
-    KEY(load_fields, "database", YAML_TEXT, database),
-    KEY(load_fields, "user", YAML_TEXT, user),
-    KEY(load_fields, "password-file", YAML_TEXT, password_file),
+    KEY(load_fields, "name", YAML_TEXT, name, .required = true,
+        .help = "up to 32 characters; also the application_name"),
+    KEY(load_fields, "pgbench", YAML_NODE, pgbench, .fields = pgbench_fields,
+        .help = "scripts to run; a load with only a user logs in four times a second"),
+    KEY(load_fields, "command", YAML_TEXTS, command,
+        .help = "a program's absolute path and its arguments, without a shell"),
+    KEY(load_fields, "node", YAML_TEXT, node, .help = "a client node; default the first"),
+    KEY(load_fields, "database", YAML_TEXT, database, .help = "default the workload's"),
+    KEY(load_fields, "user", YAML_TEXT, user, .help = "default the workload's"),
+    KEY(load_fields, "password-file", YAML_TEXT, password_file,
+        .help = "on the client node, with mode 600"),
     {.type = YAML_END},
 };
 

@@ -17,10 +17,12 @@ struct ramp_fields {
 #define KEY(key, kind) .name = #key, .type = (kind), .offset = offsetof(struct ramp_fields, key)
 
 const struct yaml_field scenario_ramp_fields[] = {
-    {KEY(of, YAML_TEXT), .required = true},
-    {KEY(to, YAML_TEXT), .required = true},
-    {KEY(by, YAML_PERCENT), .minimum = 5, .maximum = 1000},
-    {KEY(p99, YAML_DURATION), .minimum = 1, .maximum = 60000},
+    {KEY(of, YAML_TEXT), .help = "the fault's parameter that changes", .required = true},
+    {KEY(to, YAML_TEXT), .help = "its last value, which may be relative", .required = true},
+    {KEY(by, YAML_PERCENT), .help = "step between two levels; default 40%", .minimum = 5,
+     .maximum = 1000},
+    {KEY(p99, YAML_DURATION), .help = "commit latency at which a level gives way; default 250ms",
+     .minimum = 1, .maximum = 60000},
     {.type = YAML_END},
 };
 

@@ -38,7 +38,8 @@ const struct yaml_field scenario_query_fields[] = {
     {.name = PROMETHEUS_KEY,
      .type = YAML_NODE,
      .required = true,
-     .fields = prometheus_query_fields},
+     .fields = prometheus_query_fields,
+     .help = "a query in place of a condition"},
     {.type = YAML_END},
 };
 

@@ -117,18 +117,24 @@ struct target_fields {
     const char *const *nodes;
 };
 
-#define FIELD(key, kind, member)                                                                   \
-    {.name = key, .type = kind, .offset = offsetof(struct target_fields, member)}
+#define FIELD(key, kind, member, ...)                                                              \
+    {.name = key, .type = kind, .offset = offsetof(struct target_fields, member), __VA_ARGS__}
 
 const struct yaml_field scenario_target_fields[] = {
-    FIELD("node", YAML_TEXTS, nodes),
-    FIELD("role", YAML_TEXT, role),
-    FIELD("zone", YAML_TEXT, zone),
-    FIELD("mode", YAML_TEXT, mode),
-    FIELD("process", YAML_TEXT, process),
-    FIELD("link", YAML_TEXT, link),
-    FIELD("nth", YAML_TEXT, nth),
-    FIELD("as-of", YAML_TEXT, as_of),
+    FIELD("node", YAML_TEXTS, nodes, .help = "a name, or a list of names"),
+    FIELD(
+        "role", YAML_TEXT, role,
+        .help =
+            "such as primary, standby, sync-standby, spare-standby, database, client, proxy, dcs"),
+    FIELD("zone", YAML_TEXT, zone, .help = "a zone's name, or of-primary"),
+    FIELD("mode", YAML_TEXT, mode,
+          .help = "one (default, chosen by the seed), all, a number or a percentage"),
+    FIELD("process", YAML_TEXT, process, .help = "is passed to the fault"),
+    FIELD("link", YAML_TEXT, link, .help = "A -> B gives the target and its peers"),
+    FIELD("nth", YAML_TEXT, nth,
+          .help =
+              "chooses without the seed: synchronous standbys first, then the topology's order"),
+    FIELD("as-of", YAML_TEXT, as_of, .help = "start uses the roles from before the first step"),
     {.type = YAML_END},
 };
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # Deletes one PostgreSQL pod under load, and measures the outage and the lost commits.
 # Edit the lines marked "edit", and apply this in the namespace of the pod. It starts at once.
-# See docs/how-to/test-a-managed-service.md.
+# See docs/managed-services.md.
 apiVersion: v1
 kind: ServiceAccount
 metadata:

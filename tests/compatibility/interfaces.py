@@ -2,7 +2,7 @@
 """Compares a release with today's program and tree.
 
 Commands, flags, exit codes, faults, checks, their parameters, make targets and shipped files must
-still be there. A removal is accepted if a row of a table under "Upgrading" in the release notes
+still be there. A removal is accepted if a row of a table under "Upgrading" in docs/upgrading.md
 names it in backquotes in its first cell, and has the upgrade step in its second.
 
 usage: interfaces.py BUILT-RELEASE-TREE ORDEAL
@@ -22,13 +22,17 @@ def output(*command):
     return done.stdout
 
 
+def help_of(program, *words):
+    return output(program, *(["help", "--all", *words] if program == new else [*words, "--help"]))
+
+
 def flags(program, *words):
-    lines = re.findall(r"^ +((?:-\w, )?--[a-z-]+)", output(program, *words, "--help"), re.M)
+    lines = re.findall(r"^ +((?:-\w, )?--[a-z-]+)", help_of(program, *words), re.M)
     return {" ".join([Path(program).name, *words, flag]) for line in lines for flag in line.split(", ")}
 
 
 def commands(program):
-    overview = output(program, "--help")
+    overview = help_of(program)
     listed = re.findall(r"^  ([a-z-]+(?: [a-z]+)?)  ", overview, re.M)
     for line in re.findall(r"^  (schema, .*)", overview, re.M):
         listed += line.split(", ")
@@ -40,7 +44,7 @@ def all_flags(program):
 
 
 def exit_codes(program):
-    return set(re.findall(r"^ +(\d+)  [a-z]", output(program, "--help"), re.M))
+    return set(re.findall(r"^ +(\d+)  [a-z]", help_of(program), re.M))
 
 
 def catalog(program, kind):
@@ -71,7 +75,7 @@ def announced(notes):
     return {name for cell in rows for name in re.findall(r"`([^`]+)`", cell)}
 
 
-removals = announced(Path("docs/release-notes.md").read_text())
+removals = announced(Path("docs/upgrading.md").read_text())
 for what, then, now in [
     ("commands", commands(old), commands(new)),
     ("flags", all_flags(old), all_flags(new)),
@@ -82,5 +86,5 @@ for what, then, now in [
     ("shipped files", shipped(tree), shipped(".")),
 ]:
     gone = sorted(name for name in then - now if name.strip() not in removals)
-    assert then and not gone, f"{what} that are gone, and not in the release notes: {gone}"
+    assert then and not gone, f"{what} that are gone, and not in docs/upgrading.md: {gone}"
     print(len(then), what)

@@ -250,8 +250,6 @@ START_TEST(it_is_found_under_its_name)
     const struct fault *fault = fault_list()[_i];
     char path[128];
 
-    snprintf(path, sizeof path, "docs/faults/%s.md", fault->name);
-    ck_assert_msg(access(path, R_OK) == 0, "%s is missing", path);
     snprintf(path, sizeof path, "faults/*/%s.c", fault->name);
     for (char *c = path; c[2] != '\0'; c++)
         if (*c == '.' || *c == '-')

@@ -10,10 +10,10 @@
 
 . tests/support/archive.sh
 
-# The example of the fault's page, which needs a server that writes.
+# The fault's example, which needs a server that writes.
 run_example() {
     local example
-    read -ra example < <(sed -n '/^## Example/,/^## Requirements/s/^ordeal //p' docs/faults/archive.command.md)
+    read -ra example < <("$ordeal" faults archive.command | sed -n 's/^  ordeal //p')
     on n1 pgbench -U ordeal_admin -i -q postgres >"$work/load" 2>&1
     on n1 pgbench -U ordeal_admin -n -R 50 -T 14 postgres >"$work/load" 2>&1 </dev/null &
     expect 0 "$ordeal" "${example[@]}" -t "$labs/$lab/topology.yaml"

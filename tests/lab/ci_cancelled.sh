@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: MIT
 # tier: soak
 # takes: 35 s
-# The recipes in docs/how-to/run-in-ci.md leave a healthy cluster and reports when a job is cancelled
+# The recipes in docs/ci.md leave a healthy cluster and reports when a job is cancelled
 # during a fault: by a signal to its shell alone, and by SIGKILL to all of its processes.
 . tests/support/lab.sh "$1" "t-ci-$$"
 
 /usr/bin/python3 - "$work" <<'PYTHON'
 import re, sys, yaml
-github, gitlab = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", open("docs/how-to/run-in-ci.md").read(), re.S))
+github, gitlab = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", open("docs/ci.md").read(), re.S))
 steps = {step.get("name"): step.get("run") for step in github["jobs"]["ordeal"]["steps"]}
 scripts = {"github-test": steps["Test"], "github-clean": steps["Clean up"] + steps["Summary"],
            "gitlab-test": gitlab["ordeal"]["script"][0], "gitlab-clean": "\n".join(gitlab["ordeal"]["after_script"])}

@@ -2,8 +2,8 @@
 # SPDX-License-Identifier: MIT
 # tier: soak
 # takes: 300 s
-# The example of each fault takes effect and is undone. test_fault_docs checks that the fault's page shows the same
-# command. The server is under load, because a CPU limit or a torn page has no effect on an idle one.
+# The example of each fault takes effect and is undone.
+# The server is under load, because a CPU limit or a torn page has no effect on an idle one.
 # A variant of tests/contract/test_contract and the kill table, which inject and undo each fault.
 #
 # usage: tests/lab/run_examples.sh BUILD [--list]   --list: print the commands in order, without a lab

@@ -11,15 +11,19 @@ from pathlib import Path
 from browser import NARROW, WIDE, Browser
 
 BUILD = Path("packaging/site/build").resolve()
-GENERATED = {Path("docs/commands.md"), Path("docs/faults/README.md")}
+GENERATED = set(Path("docs/reference").glob("*.md"))
 FIRST = 5
 SEARCHES = {
-    "etcd": ["patroni", "how-to/test-patroni"],
+    "etcd": ["patroni"],
     "RPO": ["glossary", "certificate"],
     "undo": ["safety", "actions"],
-    "--risk-all-data": ["commands"],
+    "--risk-all-data": ["reference/commands"],
     "ha: manual": ["ha-manual"],
-    "disk.freeze": ["faults/disk.freeze"],
+    "disk.freeze": ["reference/faults"],
+    "brownout-max": ["reference/checks"],
+    "oom-backends": ["reference/rules"],
+    "accept-until": ["reference/keys"],
+    "standby-stalls": ["reference/scenarios"],
     "troublesh": ["troubleshooting"],
 }
 
@@ -90,7 +94,7 @@ def check_in_browser(browser, site):
     browser.opened.update(path.as_uri() for path in site.rglob("*"))
     browser.opened.add(f"{site.as_uri()}/search.html?q=tutorial")
     for width in (WIDE, NARROW):
-        for page in ("index", "docs/which-test", "docs/commands"):
+        for page in ("index", "docs/certify", "docs/reference/commands", "docs/reference/faults"):
             browser.open(site / f"{page}.html", width=width)
             assert browser.fits(), f"{page} is wider than {width} pixels"
     browser.one("input").send_keys("tutorial\n")

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
-# docs/how-to/certify-under-load.md: at the worst moment, a Patroni lab keeps its promise with a small max_wal_size.
+# docs/certify.md: at the worst moment, a Patroni lab keeps its promise with a small max_wal_size.
 # With eight times as much, it misses a limit that it kept before, and the certificate names redo and that setting.
 #
 # usage: tests/soak/certify_under_load.sh BUILD DIRECTORY

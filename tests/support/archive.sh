@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: MIT
 # For lab tests around an archive, sourced after lab.sh: a small lab with an archiver, and a scenario that judges its archive.
-# Before a failover `at`, `from`, `rate` and `earlier` may be parameters of its checks (docs/verdicts.md), and `unseen` that no node sees the
+# Before a failover `at`, `from`, `rate` and `earlier` may be parameters of its checks, and `unseen` that no node sees the
 # repository: Ordeal has to ask the archiver then.
 
 cat >"$work/lab.yaml" <<END

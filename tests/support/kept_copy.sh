@@ -71,7 +71,7 @@ follow_printed_advice() {
     says 'is the primary, and the other members follow it'
 }
 
-# As docs/how-to/stop-and-recover.md says.
+# As docs/recover.md says.
 start_from_copy() { # RUN
     expect 0 "$ordeal" recover "$1" --start-from "$(holders)" --risk-all-data -t "$topology"
     all_have_data

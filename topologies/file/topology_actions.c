@@ -25,19 +25,23 @@ void topology_add_action(struct arena *arena, struct topology *topology,
 
 #define ACTION(key, kind, ...)                                                                     \
     {.name = #key, .type = kind, .offset = offsetof(struct topology_action, key), __VA_ARGS__}
-#define WAIT(key, member)                                                                          \
+#define WAIT(key, member, ...)                                                                     \
     {.name = key,                                                                                  \
      .type = YAML_DURATION,                                                                        \
      .offset = offsetof(struct topology_action, member),                                           \
-     .maximum = ACTION_WAIT_MAX_MS}
+     .maximum = ACTION_WAIT_MAX_MS,                                                                \
+     __VA_ARGS__}
 
 const struct yaml_field topology_action_fields[] = {
-    ACTION(name, YAML_TEXT, .required = true),
-    ACTION(run, YAML_COMMAND, .required = true),
-    ACTION(undo, YAML_COMMAND),
-    WAIT("wait-for-failover", begin_ms),
-    WAIT("watch-for", watch_ms),
-    WAIT("watch-limit", watch_limit_ms),
+    ACTION(name, YAML_TEXT, .required = true, .help = "as a step names it"),
+    ACTION(run, YAML_COMMAND, .required = true, .help = "a program and its arguments"),
+    ACTION(undo, YAML_COMMAND, .help = "runs when the recovery begins"),
+    WAIT("wait-for-failover", begin_ms,
+         .help = "time that a failover may take to begin; default 10m"),
+    WAIT("watch-for", watch_ms,
+         .help = "the load goes on until writes have worked for so long; default 30s"),
+    WAIT("watch-limit", watch_limit_ms,
+         .help = "ends that watch if outages recur; default 10m, or twice watch-for"),
     {.type = YAML_END},
 };
 

@@ -14,13 +14,21 @@ struct endpoint_section {
     {.name = key, .type = kind, .offset = offsetof(struct endpoint_section, member), __VA_ARGS__}
 
 const struct yaml_field topology_endpoint_fields[] = {
-    ENDPOINT("hosts", YAML_TEXTS, hosts),
-    ENDPOINT("routing", YAML_CHOICE, routing, .choices = "hosts|manager"),
-    ENDPOINT("address", YAML_TEXT, address),
-    ENDPOINT("port", YAML_INTEGER, port, .minimum = 1, .maximum = 65535),
-    ENDPOINT("check-interval", YAML_DURATION, check_interval_ms, .minimum = 1, .maximum = 600000),
-    ENDPOINT("fast-interval", YAML_DURATION, fast_interval_ms, .minimum = 1, .maximum = 600000),
-    ENDPOINT("rise", YAML_INTEGER, rise, .minimum = 1, .maximum = 100),
+    ENDPOINT("hosts", YAML_TEXTS, hosts, .help = "members, in place of an address"),
+    ENDPOINT(
+        "routing", YAML_CHOICE, routing, .choices = "hosts|manager",
+        .help =
+            "hosts (default) is like target_session_attrs=read-write; manager is for ha: manual"),
+    ENDPOINT("address", YAML_TEXT, address, .help = "a proxy, a virtual IP or a DNS name"),
+    ENDPOINT("port", YAML_INTEGER, port, .minimum = 1, .maximum = 65535,
+             .help = "default database.port"),
+    ENDPOINT("check-interval", YAML_DURATION, check_interval_ms, .minimum = 1, .maximum = 600000,
+             .help =
+                 "for predictions: HAProxy's downinter or inter, or the time to move a virtual IP"),
+    ENDPOINT("fast-interval", YAML_DURATION, fast_interval_ms, .minimum = 1, .maximum = 600000,
+             .help = "HAProxy's fastinter; default check-interval"),
+    ENDPOINT("rise", YAML_INTEGER, rise, .minimum = 1, .maximum = 100,
+             .help = "HAProxy's rise, or 1 for a virtual IP; default 2"),
     {.type = YAML_END},
 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Who streams from whom, and which standbys are delayed, read from the members' answers
- * (docs/replication-layouts.md). Asks no server.
+ * (docs/topologies.md). Asks no server.
  */
 #ifndef ORDEAL_TOPOLOGIES_HA_LAYOUT_H
 #define ORDEAL_TOPOLOGIES_HA_LAYOUT_H

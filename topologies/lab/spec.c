@@ -38,30 +38,34 @@ struct sections {
 
 static const struct yaml_field endpoint_fields[] = {
     SPEC_FIELD("check-interval", YAML_DURATION, endpoint.interval_ms, .minimum = 1,
-               .maximum = 600000),
+               .maximum = 600000, .help = "HAProxy's inter"),
     SPEC_FIELD("fast-interval", YAML_DURATION, endpoint.fast_interval_ms, .minimum = 1,
-               .maximum = 600000),
-    SPEC_FIELD("rise", YAML_INTEGER, endpoint.rise, .minimum = 1, .maximum = 100),
-    SPEC_FIELD("fall", YAML_INTEGER, endpoint.fall, .minimum = 1, .maximum = 100),
+               .maximum = 600000, .help = "its fastinter"),
+    SPEC_FIELD("rise", YAML_INTEGER, endpoint.rise, .minimum = 1, .maximum = 100,
+               .help = "its rise"),
+    SPEC_FIELD("fall", YAML_INTEGER, endpoint.fall, .minimum = 1, .maximum = 100,
+               .help = "its fall"),
     {.type = YAML_END},
 };
 
 static const struct yaml_field read_endpoint_fields[] = {
-    SPEC_FIELD("check", YAML_TEXT, read_check, .required = true),
+    SPEC_FIELD("check", YAML_TEXT, read_check, .required = true,
+               .help = "Patroni's health check, such as /replica"),
     {.type = YAML_END},
 };
 
 static const struct yaml_field load_fields[] = {
-    SPEC_FIELD("wal-rate", YAML_TEXT, load.wal_rate),
-    SPEC_FIELD("application", YAML_BOOLEAN, load.application),
+    SPEC_FIELD("wal-rate", YAML_TEXT, load.wal_rate, .help = "as in a topology"),
+    SPEC_FIELD("application", YAML_BOOLEAN, load.application,
+               .help = "yes adds the role and the database app, whose login is tested"),
     {.type = YAML_END},
 };
 
 static const struct yaml_field promise_fields[] = {
     FIELD(struct lab_spec, "durability", YAML_CHOICE, durability,
-          .choices = "quorum|no-loss|local|none"),
+          .choices = "quorum|no-loss|local|none", .help = "as in a topology"),
     FIELD(struct lab_spec, "failover", YAML_DURATION, failover_ms, .minimum = 1,
-          .maximum = 86400000),
+          .maximum = 86400000, .help = "as in a topology"),
     CONSUMER_PROMISE_FIELDS(SPEC_FIELD),
     SERVICE_PROMISE_FIELDS(SPEC_FIELD),
     {.type = YAML_END},
@@ -81,21 +85,29 @@ struct pooler_section {
 };
 
 static const struct yaml_field pooler_fields[] = {
-    FIELD(struct pooler_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535),
-    FIELD(struct pooler_section, "settings", YAML_NODE, settings),
+    FIELD(struct pooler_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535,
+          .help = "default 6432"),
+    FIELD(struct pooler_section, "settings", YAML_NODE, settings, .help = "for pgbouncer.ini"),
     {.type = YAML_END},
 };
 
 static const struct yaml_field database_fields[] = {
     FIELD(struct database_section, "version", YAML_INTEGER, version, .minimum = PG_OLDEST,
-          .maximum = PG_NEWEST_VALID),
-    FIELD(struct database_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535),
-    FIELD(struct database_section, "bin", YAML_PATH, bin),
+          .maximum = PG_NEWEST_VALID,
+          .help = "major version; default the newest among the host's packages"),
+    FIELD(struct database_section, "port", YAML_INTEGER, port, .minimum = 1024, .maximum = 65535,
+          .help = "of each server"),
+    FIELD(struct database_section, "bin", YAML_PATH, bin,
+          .help = "directory of its programs, outside /tmp and /srv; needs version"),
     FIELD(struct database_section, "member-space", YAML_PERCENT, member_space, .minimum = 0,
-          .maximum = 90),
-    FIELD(struct database_section, "stock", YAML_BOOLEAN, stock),
-    FIELD(struct database_section, "settings", YAML_NODE, settings),
-    FIELD(struct database_section, "pooler", YAML_NODE, pooler, .fields = pooler_fields),
+          .maximum = 90,
+          .help = "MultiXact member space that is already used, up to PostgreSQL 18"),
+    FIELD(struct database_section, "stock", YAML_BOOLEAN, stock,
+          .help = "yes keeps the default settings"),
+    FIELD(struct database_section, "settings", YAML_NODE, settings,
+          .help = "override those of the lab"),
+    FIELD(struct database_section, "pooler", YAML_NODE, pooler, .fields = pooler_fields,
+          .help = "adds PgBouncer to each member"),
     {.type = YAML_END},
 };
 
@@ -110,27 +122,35 @@ struct node_section {
 /* mkfs.xfs makes nothing smaller than 300 MB. */
 static const struct yaml_field volume_fields[] = {
     FIELD(struct lab_node, "system", YAML_SIZE, system_bytes, .required = true,
-          .minimum = 320 * MIB, .maximum = INT64_MAX / 2),
+          .minimum = 320 * MIB, .maximum = INT64_MAX / 2,
+          .help = "size of /var/lib/ordeal; each volume has at least 320MiB"),
     FIELD(struct lab_node, "data", YAML_SIZE, data_bytes, .minimum = 320 * MIB,
-          .maximum = INT64_MAX / 2),
+          .maximum = INT64_MAX / 2, .help = "size of /var/lib/postgresql"),
     FIELD(struct lab_node, "wal", YAML_SIZE, wal_bytes, .minimum = 320 * MIB,
-          .maximum = INT64_MAX / 2),
+          .maximum = INT64_MAX / 2, .help = "size of /srv, which then has pg_wal"),
     {.type = YAML_END},
 };
 
 static const struct yaml_field node_fields[] = {
-    FIELD(struct node_section, "name", YAML_TEXT, name, .required = true),
-    FIELD(struct node_section, "zone", YAML_TEXT, zone, .required = true),
+    FIELD(struct node_section, "name", YAML_TEXT, name, .required = true,
+          .help = "unique in the lab"),
+    FIELD(struct node_section, "zone", YAML_TEXT, zone, .required = true,
+          .help = "its failure domain"),
     FIELD(struct node_section, "roles", YAML_TEXTS, roles, .schema = topology_roles_schema,
-          .required = true),
+          .required = true, .help = "as in a topology; exactly one node has the role power"),
     FIELD(struct node_section, "memory", YAML_SIZE, memory, .minimum = 128 * MIB,
-          .maximum = INT64_MAX / 2),
-    FIELD(struct node_section, "swap", YAML_SIZE, swap, .minimum = 0, .maximum = INT64_MAX / 2),
-    FIELD(struct node_section, "cpu", YAML_PERCENT, cpu, .minimum = 5, .maximum = 100000),
+          .maximum = INT64_MAX / 2, .help = "limit of PostgreSQL's cgroup"),
+    FIELD(struct node_section, "swap", YAML_SIZE, swap, .minimum = 0, .maximum = INT64_MAX / 2,
+          .help = "in addition to memory"),
+    FIELD(struct node_section, "cpu", YAML_PERCENT, cpu, .minimum = 5, .maximum = 100000,
+          .help = "limit of PostgreSQL's cgroup, as a percentage of one core"),
     FIELD(struct node_section, "boot-clock-offset", YAML_DURATION, boot_clock_offset, .minimum = 0,
-          .maximum = INT64_C(31536000000)),
-    FIELD(struct node_section, "link", YAML_TEXT, link),
-    FIELD(struct node_section, "volumes", YAML_NODE, volumes, .fields = volume_fields),
+          .maximum = INT64_C(31536000000),
+          .help = "advances the boot and monotonic clocks; needs Linux 5.6"),
+    FIELD(struct node_section, "link", YAML_TEXT, link,
+          .help = "bandwidth in each direction, such as 100Mbit/s"),
+    FIELD(struct node_section, "volumes", YAML_NODE, volumes, .fields = volume_fields,
+          .help = "XFS on loop devices"),
     {.type = YAML_END},
 };
 
@@ -218,17 +238,20 @@ struct archive_section {
 
 static const struct yaml_field backup_fields[] = {
     FIELD(struct lab_spec, "every", YAML_DURATION, archive.backup_every_ms, .required = true,
-          .minimum = 1000, .maximum = 86400000),
-    FIELD(struct lab_spec, "keep", YAML_INTEGER, archive.backup_keep, .minimum = 1,
-          .maximum = 1000),
+          .minimum = 1000, .maximum = 86400000, .help = "time between base backups"),
+    FIELD(struct lab_spec, "keep", YAML_INTEGER, archive.backup_keep, .minimum = 1, .maximum = 1000,
+          .help = "how many are retained"),
     {.type = YAML_END},
 };
 
 static const struct yaml_field archive_fields[] = {
-    FIELD(struct archive_section, "tool", YAML_TEXT, tool, .required = true),
-    FIELD(struct archive_section, "program", YAML_PATH, program),
-    FIELD(struct archive_section, "storage", YAML_CHOICE, storage, .choices = "files|s3"),
-    FIELD(struct archive_section, "backups", YAML_NODE, backups, .fields = backup_fields),
+    FIELD(struct archive_section, "tool", YAML_TEXT, tool, .required = true,
+          .help = "auto takes the first that is installed"),
+    FIELD(struct archive_section, "program", YAML_PATH, program, .help = "the archiver's path"),
+    FIELD(struct archive_section, "storage", YAML_CHOICE, storage, .choices = "files|s3",
+          .help = "s3 needs a node with the role archive"),
+    FIELD(struct archive_section, "backups", YAML_NODE, backups, .fields = backup_fields,
+          .help = "a schedule; otherwise there is one base backup"),
     {.type = YAML_END},
 };
 
@@ -398,19 +421,28 @@ static void read_nodes(struct arena *arena, const struct yaml_node *list, struct
 
 const struct yaml_field lab_file_fields[] = {
     FIELD(struct sections, "schema", YAML_TEXT, schema, .required = true),
-    FIELD(struct sections, "name", YAML_TEXT, name, .required = true),
-    FIELD(struct sections, "storage", YAML_CHOICE, storage, .choices = "auto|memory|disk"),
-    FIELD(struct sections, "promise", YAML_NODE, promise, .fields = promise_fields),
-    FIELD(struct sections, "ha", YAML_NODE, ha, .fields = lab_ha_fields),
-    FIELD(struct sections, "database", YAML_NODE, database, .fields = database_fields),
-    FIELD(struct sections, "endpoint", YAML_NODE, endpoint, .fields = endpoint_fields),
+    FIELD(struct sections, "name", YAML_TEXT, name, .required = true,
+          .help = "1 to 24 letters, digits, _, . and -"),
+    FIELD(struct sections, "storage", YAML_CHOICE, storage, .choices = "auto|memory|disk",
+          .help =
+              "of the volumes; auto (default) is memory if they fit and the host has cgroup v1"),
+    FIELD(struct sections, "promise", YAML_NODE, promise, .fields = promise_fields,
+          .help = "is copied to the topology; `slots: native` sets up failover slots"),
+    FIELD(struct sections, "ha", YAML_NODE, ha, .fields = lab_ha_fields, .help = "the HA manager"),
+    FIELD(struct sections, "database", YAML_NODE, database, .fields = database_fields,
+          .help = "the same on all members"),
+    FIELD(struct sections, "endpoint", YAML_NODE, endpoint, .fields = endpoint_fields,
+          .help = "HAProxy's health checks, under Patroni; a missing key has HAProxy's default"),
     FIELD(struct sections, "read-endpoint", YAML_NODE, read_endpoint,
-          .fields = read_endpoint_fields),
-    FIELD(struct sections, "archive", YAML_NODE, archive, .fields = archive_fields),
-    FIELD(struct sections, "load", YAML_NODE, load, .fields = load_fields),
-    FIELD(struct sections, "kernel", YAML_NODE, kernel),
+          .fields = read_endpoint_fields, .help = "adds HAProxy's port 5001, under Patroni"),
+    FIELD(struct sections, "archive", YAML_NODE, archive, .fields = archive_fields,
+          .help = "adds an archive at /mnt"),
+    FIELD(struct sections, "load", YAML_NODE, load, .fields = load_fields,
+          .help = "the stated load"),
+    FIELD(struct sections, "kernel", YAML_NODE, kernel,
+          .help = "settings net.ipv4.tcp_* of the members"),
     FIELD(struct sections, "nodes", YAML_NODE, nodes, .fields = node_fields, .list = true,
-          .required = true),
+          .required = true, .help = "up to 16"),
     {.type = YAML_END},
 };
 

@@ -18,15 +18,23 @@ struct ha_section {
     {.name = key, .type = kind, .offset = offsetof(struct ha_section, member), __VA_ARGS__}
 
 const struct yaml_field lab_ha_fields[] = {
-    FIELD("manager", YAML_TEXT, spec.ha.manager),
-    FIELD("fence", YAML_CHOICE, spec.ha.fence, .choices = "control|power|none"),
-    FIELD("promote", YAML_CHOICE, spec.ha.promote, .choices = "safe|allow-loss"),
-    FIELD("rebuild", YAML_CHOICE, spec.ha.rebuild, .choices = "primary|archive"),
-    FIELD("management-network", YAML_BOOLEAN, spec.ha.management_network),
-    FIELD("detect", YAML_DURATION, spec.ha.detect_ms, .minimum = 50, .maximum = 600000),
-    FIELD("watchdog", YAML_BOOLEAN, spec.ha.watchdog),
-    FIELD("drive-probe", YAML_DURATION, spec.ha.drive_probe_ms, .minimum = 2000, .maximum = 600000),
-    FIELD("settings", YAML_NODE, settings),
+    FIELD("manager", YAML_TEXT, spec.ha.manager, .help = "as in a topology"),
+    FIELD("fence", YAML_CHOICE, spec.ha.fence, .choices = "control|power|none",
+          .help = "as in a topology"),
+    FIELD("promote", YAML_CHOICE, spec.ha.promote, .choices = "safe|allow-loss",
+          .help = "as in a topology"),
+    FIELD("rebuild", YAML_CHOICE, spec.ha.rebuild, .choices = "primary|archive",
+          .help = "as in a topology"),
+    FIELD("management-network", YAML_BOOLEAN, spec.ha.management_network,
+          .help = "as in a topology"),
+    FIELD("detect", YAML_DURATION, spec.ha.detect_ms, .minimum = 50, .maximum = 600000,
+          .help = "as in a topology"),
+    FIELD("watchdog", YAML_BOOLEAN, spec.ha.watchdog,
+          .help = "yes resets a node when Patroni's keepalives stop"),
+    FIELD("drive-probe", YAML_DURATION, spec.ha.drive_probe_ms, .minimum = 2000, .maximum = 600000,
+          .help = "runs that script with this limit"),
+    FIELD("settings", YAML_NODE, settings,
+          .help = "top-level keys of Patroni's dynamic configuration"),
     {.type = YAML_END},
 };
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: MIT */
 /*
  * Writes as the clients experienced them: the attempts through the endpoint, the gaps between
- * acknowledgements, and how precisely those were observed. Definitions: docs/verdicts.md.
+ * acknowledgements, and how precisely those were observed. Definitions: failover_time.c.
  *
  * outage_read.c reads the ledgers, outage.c finds the gaps, outage_edges.c measures their error.
  */

@@ -167,6 +167,7 @@ static void denied_functions(const struct audit *audit)
 
 const struct audit_rule rewind_rules[] = {
     {.id = "rewind-login",
+     .when = "Patroni's rewind login fails on a member that can become primary.",
      .source = FACT_REWIND,
      .risk = RISK_MEMBER,
      .why = "Without this login to the new primary, Patroni neither rewinds nor rebuilds a member, "
@@ -176,6 +177,8 @@ const struct audit_rule rewind_rules[] = {
      .check = refused_login,
      .applies = facts_manager_rewinds},
     {.id = "no-rewind",
+     .when = "use_pg_rewind is off, or both checksums and wal_log_hints are; unless "
+             "remove_data_directory_on_diverged_timelines is on.",
      .source = FACT_REWIND,
      .risk = RISK_MEMBER,
      .why = "A member with WAL that the new primary lacks stays out until `patronictl reinit`.",
@@ -184,6 +187,7 @@ const struct audit_rule rewind_rules[] = {
      .check = no_rewind,
      .applies = facts_manager_rewinds},
     {.id = "no-replica-method",
+     .when = "None of the programs in Patroni's create_replica_methods exists.",
      .source = FACT_REWIND,
      .risk = RISK_MEMBER,
      .why = "A member that has lost its drive cannot be rebuilt.",
@@ -191,6 +195,7 @@ const struct audit_rule rewind_rules[] = {
      .check = no_replica_method,
      .applies = facts_manager_rewinds},
     {.id = "rewind-functions",
+     .when = "Patroni's rewind user may not execute the functions that pg_rewind calls.",
      .source = FACT_REWIND,
      .risk = RISK_MEMBER,
      .why = "pg_rewind fails, so a former primary cannot rejoin without a full copy of the data.",

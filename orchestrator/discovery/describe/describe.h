@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: MIT */
-/* From the facts about a cluster to the text of its topology. A pure function; see docs/init.md. */
+/* From the facts about a cluster to the text of its topology. A pure function; see
+ * docs/topologies.md. */
 #ifndef ORDEAL_ORCHESTRATOR_DISCOVERY_DESCRIBE_H
 #define ORDEAL_ORCHESTRATOR_DISCOVERY_DESCRIBE_H
 

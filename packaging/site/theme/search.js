@@ -8,10 +8,10 @@ const FOR_DEVELOPERS = 0.2; // weight of a page
 
 const entries = new Map(searchIndex.docs.map((entry) => [entry.location, entry]));
 const field = document.querySelector("input[name=q]");
-// The users' pages are the faults, and those of the navigation outside its last group.
+// The users' pages are those of the navigation outside its last group.
 const listed = new Set([...document.querySelectorAll("header a, nav details:not(:last-child) a")]
     .map((link) => link.href));
-const forUsers = (page) => page.startsWith("docs/faults/") || listed.has(new URL(page, location).href);
+const forUsers = (page) => listed.has(new URL(page, location).href);
 
 lunr.tokenizer.separator = /\W+/;
 const index = lunr(function () {

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: soak
-# takes: 720 s
+# takes: 1200 s
 # limit: 3000 s
 # alone: it compares measured times
 # An independent client agrees with each row of a certificate of `standard` under Patroni.

@@ -600,36 +600,18 @@ static bool has_example(const char *id)
     return false;
 }
 
-static void assert_documented(const char *page, const struct audit_rule *rule)
+START_TEST(each_rule_has_an_example_and_its_texts)
 {
-    static const char *const words[] = {
-        [AUDIT_WARNING] = "warning", [AUDIT_ERROR] = "error", [AUDIT_REFUSAL] = "error, no run"};
-    const char *row = arena_printf(arena, "\n| `%s` | %s |", rule->id,
-                                   rule->severity == AUDIT_NOTE ? "note" : words[rule->severity]);
-
-    ck_assert_msg(strstr(page, row) != NULL, "docs/doctor.md lacks the row%s", row);
-}
-
-START_TEST(each_rule_has_an_example_and_a_row_in_the_docs)
-{
-    static char text[65536];
-    size_t rules = 0, rows = 0;
-
-    ck_assert_int_gt(file_read_text("docs/doctor.md", text, sizeof text), 0);
     for (const struct audit_rule *const *table = audit_tables(); *table != NULL; table++)
-        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++, rules++) {
+        for (const struct audit_rule *rule = *table; rule->id != NULL; rule++) {
             ck_assert_ptr_eq(audit_rule_find(rule->id), rule);
             ck_assert_msg(has_example(rule->id) || rule->need != NULL /* see needs.sh */ ||
                               *table == version_rules /* see test_version_rules.c */ ||
                               *table == member_rules /* see test_member_rules.c */,
                           "%s has no example", rule->id);
-            ck_assert(rule->why != NULL && rule->fix != NULL);
-            assert_documented(text, rule);
+            ck_assert_msg(rule->when != NULL && rule->why != NULL && rule->fix != NULL, "%s",
+                          rule->id);
         }
-    for (const char *at = text; (at = strstr(at + 1, "` | ")) != NULL;)
-        rows += strncmp(at, "` | warning", 11) == 0 || strncmp(at, "` | error", 9) == 0 ||
-                strncmp(at, "` | note", 8) == 0;
-    ck_assert_uint_eq(rows, rules);
 }
 END_TEST
 
@@ -760,7 +742,7 @@ END_TEST
 
 TEST_MAIN("audit", 20, setup, teardown, a_healthy_cluster_has_no_findings,
           each_example_raises_its_rule_and_the_near_one_does_not,
-          each_rule_has_an_example_and_a_row_in_the_docs, without_facts_nothing_is_fine,
+          each_rule_has_an_example_and_its_texts, without_facts_nothing_is_fine,
           a_missing_answer_hides_only_its_own_rules, parts_of_answers_can_be_unknown,
           a_newer_server_is_a_warning_of_each_run, without_a_primary_the_standbys_show_the_roles,
           the_preflight_applies_only_its_own_rules,

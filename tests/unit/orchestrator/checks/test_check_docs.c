@@ -1,17 +1,15 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
 /*
- * Every registered check has its section in docs/verdicts.md with all four parts, and its negative
- * control is there: the file that it names, with the words that it names.
+ * The descriptor of every check is complete, and its negative control is there: the file that it
+ * names, with the words that it names.
  */
 #include <check.h>
-#include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "lib/base/owned.h"
 #include "orchestrator/checks/check.h"
-#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 enum { TEXT_MAX = 1 << 20 };
@@ -26,35 +24,12 @@ static size_t read_text(const char *path, char *text)
     return length;
 }
 
-/* The part of the page from its heading to the next one; ends the text there. */
-static char *section_of(char *page, const char *check)
+START_TEST(every_check_is_described)
 {
-    char heading[80];
-
-    snprintf(heading, sizeof heading, "\n## %s\n", check);
-    char *begin = strstr(page, heading);
-    if (begin == NULL)
-        return NULL;
-    char *end = strstr(begin + strlen(heading), "\n## ");
-    if (end != NULL)
-        *end = '\0';
-    return begin;
-}
-
-START_TEST(every_check_has_its_section)
-{
-    static const char *const parts[] = {"**Meaning.**", "**Method.**", "**Limitations.**"};
-    static char page[TEXT_MAX];
-
-    for (const struct check *const *list = check_list(); *list != NULL; list++) {
-        read_text("docs/verdicts.md", page);
-        char *section = section_of(page, (*list)->name);
-        ck_assert_msg(section != NULL, "docs/verdicts.md has no section %s", (*list)->name);
-        for (size_t i = 0; i < countof(parts); i++)
-            ck_assert_msg(strstr(section, parts[i]) != NULL, "section %s lacks %s", (*list)->name,
-                          parts[i]);
-        expect_words(section, (*list)->limitation);
-    }
+    for (const struct check *const *list = check_list(); *list != NULL; list++)
+        ck_assert_msg((*list)->method != NULL && (*list)->limitation != NULL &&
+                          ((*list)->details != NULL || (*list)->advice != NULL),
+                      "%s", (*list)->name);
 }
 END_TEST
 
@@ -112,18 +87,5 @@ START_TEST(every_example_is_valid)
 }
 END_TEST
 
-/* A page without the section is told apart from one with it. */
-START_TEST(a_missing_section_is_seen)
-{
-    char page[] = "# Verdicts\n\n## durability\n\n**Means.**\n\n## recovery\n\nnothing\n";
-
-    ck_assert_ptr_null(section_of(page, "integrity"));
-    char *section = section_of(page, "durability");
-    ck_assert_ptr_nonnull(strstr(section, "**Means.**"));
-    ck_assert_ptr_null(strstr(section, "recovery"));
-}
-END_TEST
-
-TEST_MAIN("check docs", 20, NULL, NULL, every_check_has_its_section,
-          every_negative_control_is_there, every_example_is_valid,
-          the_checks_that_count_by_default_are_listed, a_missing_section_is_seen)
+TEST_MAIN("check docs", 20, NULL, NULL, every_check_is_described, every_negative_control_is_there,
+          every_example_is_valid, the_checks_that_count_by_default_are_listed)

@@ -18,7 +18,7 @@ static struct run_builder *standard(void)
 
 START_TEST(healthy)
 {
-    expect(standard(), VERDICT_PASS, "1 probe healthy");
+    expect(standard(), VERDICT_PASS, "1 condition met");
 }
 END_TEST
 
@@ -76,7 +76,7 @@ START_TEST(one_of_two_was_not_asked)
 
     json_object_set_new(run_scenario(run), "steady-state",
                         json_pack("[{s:s}, {s:s}]", "probe", "writes.available", "probe", "x"));
-    expect(run, VERDICT_INCONCLUSIVE, "probe results are missing");
+    expect(run, VERDICT_INCONCLUSIVE, "results of conditions are missing");
 }
 END_TEST
 

@@ -2,8 +2,8 @@
 /* tier: unit */
 /*
  * The check `durability` against a model, on random histories. The model judges one transaction at
- * a time by the definitions of docs/verdicts.md; the check reads ledger files and ranges. The seeds
- * are fixed, and a failure names its seed.
+ * a time by the definitions of docs/run-directory.md; the check reads ledger files and ranges. The
+ * seeds are fixed, and a failure names its seed.
  */
 #include <check.h>
 #include <stdlib.h>

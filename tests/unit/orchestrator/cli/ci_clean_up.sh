@@ -2,10 +2,10 @@
 # SPDX-License-Identifier: MIT
 # tier: soak
 # takes: 40 s
-# The clean-up commands of docs/how-to/run-in-ci.md leave another run's fault alone, and clean up
+# The clean-up commands of docs/ci.md leave another run's fault alone, and clean up
 # after the job's own run, its actions included.
 # tests/lab/ci_cancelled.sh runs the whole recipes.
-mapfile -t clean_ups < <(grep -o 'ordeal recover results.*' docs/how-to/run-in-ci.md)
+mapfile -t clean_ups < <(grep -o 'ordeal recover results.*' docs/ci.md)
 . tests/support/loopback_cluster.sh "$@"
 PATH=$programs:$bin:$PATH
 export XDG_STATE_HOME=$work/state

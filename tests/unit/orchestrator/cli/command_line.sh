@@ -19,7 +19,7 @@ expect() { # CODE TEXT ARGUMENT...: exit code and a text in the output
 }
 
 expect 64 'usage: ordeal COMMAND'
-expect 0 'not recovered' --help
+expect 0 'not recovered' help --all
 expect 0 'ordeal 1.5.0+' --version
 expect 64 'Did you mean "ordeal run"' rnu
 expect 64 'lists the commands' qqqqqqqq
@@ -60,7 +60,7 @@ bash -n <("$ordeal" --completion) || failed=1
 exec {closed}> >(:)
 wait $!
 "$ordeal" lab power --help >&"$closed" || { echo 'a closed pipe is an error'; failed=1; }
-"$ordeal" --help | grep -E '.{101}' && { echo 'the overview is too wide'; failed=1; }
+"$ordeal" help --all | grep -E '.{101}' && { echo 'the overview is too wide'; failed=1; }
 for name in run replay compare-servers recover; do
     expect 0 '-v, --verbose' "$name" --help
 done
@@ -73,5 +73,5 @@ while read -r name; do
     expect 0 "usage: ordeal $name" "${words[@]}" --help
     "$ordeal" "${words[@]}" --help | grep -E '.{101}' && { echo "help of $name is too wide"; failed=1; }
     grep -q "^.SS ordeal $name" <<<"$manual" || { echo "$name is not in the manual page"; failed=1; }
-done < <("$ordeal" --help | sed -n 's/^  \([a-z][a-z-]*\( [a-z]\+\)\?\)  .*/\1/p; /^  schema, /s/, /\n/gp' | sed 's/^ *//')
+done < <("$ordeal" help --all | sed -n 's/^  \([a-z][a-z-]*\( [a-z]\+\)\?\)  .*/\1/p')
 exit $failed

@@ -47,9 +47,13 @@ def groups(text, row):
 
 
 def test_help():
-    tasks = groups(piped("--help"), r"^  ([a-z][a-z-]*(?: [a-z]+)?)  ")
-    (task, names), = find(r"^([a-z].*)\n  (schema, .*)", piped("--help"))
-    tasks[task] = names.split(", ")
+    row = r"^  ([a-z][a-z-]*(?: [a-z]+)?)  "
+    assert find(row, piped("--help")) == ["lab up", "init", "deploy", "doctor", "plan", "run", "certify",
+                                          "halt", "recover", "undeploy", "lab down", "verify"]
+    assert "--url" not in piped("run --help") and "help --all run" in piped("run --help")
+    assert "help --all" not in piped("deploy --help") and "--member" in piped("watch --help")
+    assert piped("help run --all") == piped("help --all run")
+    tasks = groups(piped("help --all"), row)
     commands = sum(tasks.values(), [])
     assert commands[:8] == ["lab up", "init", "deploy", "doctor", "scenarios", "plan", "run", "certify"]
     assert all(len(names) <= 7 and not task.startswith((" ", "usage")) for task, names in tasks.items())
@@ -63,12 +67,24 @@ def test_help():
 
     option, listed = r"(?:-\w, )?(--[a-z-]+)", []
     for command in commands:
-        grouped = groups(piped(f"{command} --help"), "^  " + option)
+        grouped = groups(piped(f"help --all {command}"), "^  " + option)
         options = sum(grouped.values(), [])
         assert sorted(options) == sorted(completion[command].split()), command
         assert all(len(names) <= 8 for names in grouped.values()), grouped
         listed += options
     assert find(r"^\.B " + option, page) == find(r"^\| `" + option, markdown) == listed
+
+
+def test_reference():
+    for kind in piped("schema").split():
+        keys = piped(f"schema {kind} --keys")
+        assert not find(r"^ *[a-z-]+ *(?:required\.)? *(?:\(.*\))?$", re.sub(r"\n {26}", " ", keys)), kind
+    assert find(r"^    rate +share of the earlier commit rate", piped("schema topology --keys"))
+    assert find(r"^fsync: error, refuses a run\n  when +fsync is off", piped("doctor --rules"))
+    assert "the topology promises a p99" in piped("checks latency")
+    assert "MUST\n  FAIL" in piped("scenarios archive-lies")
+    for words in "doctor --rules", "schema scenario --keys", "faults node.erase", "checks integrity":
+        assert max(map(len, piped(words).split("\n"))) <= 100, words
 
 
 def test_scenarios():
@@ -133,6 +149,7 @@ nodes:
 
 
 test_help()
+test_reference()
 test_scenarios()
 test_full_contains_the_other_levels()
 test_widths()

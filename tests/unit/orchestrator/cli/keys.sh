@@ -21,7 +21,7 @@ if git -C "$work" grep --cached -l 'PRIVATE KEY'; then exit 1; fi
 
 /usr/bin/python3 - <<'PYTHON'
 import re, yaml
-page = open("docs/how-to/run-in-ci.md").read()
+page = open("docs/ci.md").read()
 github, gitlab = map(yaml.safe_load, re.findall(r"```yaml\n(.*?)```", page, re.S))
 assert set(github[True]) == {"schedule", "workflow_dispatch"}  # YAML 1.1 reads "on" as true
 assert github["jobs"]["ordeal"]["environment"]

@@ -58,7 +58,7 @@ listed '^smoke +[0-9]+ min +11 scenarios \| Smoke test$'
 listed '^primary-crash +[0-9]+ s +agents, power-driver \|' smoke
 listed '^archive-and-primary-kill +[0-9]+ s +agents, archive \|' smoke
 # The documented CI command is strict, so it may need nothing that `init` leaves out of a topology.
-for page in README.md docs/how-to/run-in-ci.md; do
+for page in README.md docs/ci.md; do
     recipe=$(sed -nE 's/.*ordeal run ([a-z-]+) .*--strict.*/\1/p' "$OLDPWD/$page" | sort -u)
     listed '^primary-kill ' "$recipe"
     "$ordeal" scenarios "$recipe" | grep ' agents, ' && failed=1
