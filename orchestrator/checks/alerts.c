@@ -217,7 +217,9 @@ const struct check check_alerts = {
     .counts = "when the scenario names it, or a step expects an alert",
     .details = "The check is inconclusive if Prometheus gave no answer for 5 s, the expected alert "
                "was already active, or the next fault or the end came before the alert's time was "
-               "over. For `any`, a rule that was active before the fault does not count.",
+               "over. For `any`, a rule that was active before the fault does not count, and the "
+               "check is inconclusive if only such rules fire. Such rules are also exempt from "
+               "ended-within, unless a step expects them by name.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_check_alerts.c: a_fault_that_nobody_notices_fails",
     .params = params,

@@ -125,10 +125,11 @@ const struct check check_archiver = {
     .method = "pg_stat_archiver is sampled while a backlog of full segments is stored. After the "
               "recovery, one more segment must reach the archive.",
     .counts = "when the scenario names it, and whenever it fails",
-    .details =
-        "The rate is measured while four full segments wait and no fault is active. It is a lower "
-        "bound if the backlog may have been uploaded at once. The check fails if the rate stays "
-        "over 10% below the load for 15 s, and the backlog is still there at the end.",
+    .details = "The rate is measured while four full segments wait and no fault is active. It is a "
+               "lower bound if the backlog may have been uploaded at once. The check fails if the "
+               "rate stays over 10% below the load for 15 s, and the backlog is still there at the "
+               "end. Segments that the archiver has dropped do not count. One more segment is "
+               "required only if the scenario names the check.",
     .advice = "See docs/tuning.md on how to speed up the archiver.",
     .negative_control = "tests/unit/orchestrator/checks/test_check_archiver.c: "
                         "an_archiver_that_is_slower_than_the_load_fails",

@@ -210,7 +210,8 @@ const struct check check_change_stream = {
     .details = "A transaction that is missing, torn or out of order fails the check, and "
                "duplicates are counted. The promise decides about a lost slot, a late delivery, "
                "and a transaction that is not on the final primary. The check also fails if the "
-               "consumer makes no progress for 70 s at the end.",
+               "consumer makes no progress for 70 s toward a last transaction that Ordeal commits "
+               "after the load. The parameter lag does not count as delay.",
     .advice = "result.json lists the transactions. Run `ordeal doctor`, and see docs/consumers.md.",
     .negative_control = "tests/calibration/test_calibration_consumers.c: a slot that skips commits",
     .params = params,

@@ -674,9 +674,11 @@ const struct check check_durability = {
         "the RPO. A loss that no failover explains is CORRUPTION, and always fails. Under quorum, "
         "a commit that did not wait for its standbys fails although it is not lost. Ordeal sees "
         "that from the settings that the transaction has read, and from flush_lsn in "
-        "pg_stat_replication once a second, so more commits may be affected than it names. The "
-        "check is inconclusive if the workload was not committing just before the primary was "
-        "taken away, or if a standby differs only in commits that are in doubt.",
+        "pg_stat_replication once a second, which shows such commits only while standbys lag or "
+        "are away. So more may be affected than it names. The check is inconclusive if the "
+        "workload was not committing just before the primary was taken away, or if a standby "
+        "differs only in commits that are in doubt. If an earlier fault has stopped the commits "
+        "and is still active, the time before that fault counts.",
     .advice = "For lost commits, check synchronous_commit, synchronous_standby_names and Patroni's "
               "synchronous_mode. For corruption, check fsync and the drives' write caches.",
     .negative_control = "tests/calibration/test_calibration_commits.c: acked row deleted",

@@ -481,7 +481,9 @@ const struct check check_failover_time = {
         "ended does not pass. Writes must also keep succeeding: the check fails in any scenario if "
         "5% of the first attempts, and at least three, fail in the last 10 s. The brownout is all "
         "poor service after the first fault in which writes succeed, by 90% of the baseline's rate "
-        "and twice its p99.",
+        "and twice its p99. That includes the time of an active fault. Use `new-connections: "
+        "reported` if a scenario exhausts max_connections on purpose; failed logins then prolong "
+        "no stress either.",
     .advice = "The reason names the largest phase of the outage, and the setting behind it. If a "
               "node accepted direct writes meanwhile, look at the proxy's health checks.",
     .negative_control = "tests/calibration/test_calibration_writes.c: failover never comes",

@@ -237,15 +237,18 @@ const struct check check_integrity = {
               "amcheck runs on the tables and indexes in scope.",
     .details =
         "After a checkpoint, the agent reads all forks of all relations except temporary ones, "
-        "while the server runs. A page is damaged if its header or checksum is invalid, its LSN is "
-        "beyond the WAL, or it is cut off; the journal names the first 50. A damaged file that "
-        "belongs to no relation is only a warning: remove it, or pgBackRest flags each backup. An "
-        "unreadable file is inconclusive. Without data checksums, after PostgreSQL 19, and on a "
-        "delayed standby that accepts no connections, the check can pass as \"checked only in "
-        "part\"; a certificate says what was left out. A missing file, a page of zeros and a page "
-        "in the kernel's cache look valid. A torn page counts in a free space or visibility map "
+        "while the server runs. It uses 4 to 8 processes at a low priority, as the owner of the "
+        "data directory, and makes no copy. A page is damaged if its header or checksum is "
+        "invalid, its LSN is beyond the WAL, or it is cut off; the journal names the first 50. A "
+        "damaged file that belongs to no relation is only a warning: remove it, or pgBackRest "
+        "flags each backup. An unreadable file is inconclusive. Without data checksums, after "
+        "PostgreSQL 19, and on a delayed standby that accepts no connections, the check can pass "
+        "as \"checked only in part\"; a certificate says what was left out. A missing file, a file "
+        "cut off between blocks and a page of zeros look valid. A page in the kernel's cache is "
+        "read from there, not from the drive. A torn page counts in a free space or visibility map "
         "too, and on a delayed standby until its next restartpoint. Pages that the server encrypts "
-        "look damaged, so turn off verify, checksums and the restore's examine.",
+        "look damaged, so turn off verify, checksums and the restore's examine. The scenario "
+        "disaster erases nothing on such a cluster.",
     .advice = "Keep a copy of the node's data, and rebuild the node. Check fsync, full_page_writes "
               "and the storage.",
     .negative_control = "tests/calibration/test_calibration_state.c: a block with a wrong checksum",

@@ -57,8 +57,10 @@ const struct check check_members = {
     .method =
         "The members are compared before the run. After each `pause: until-healthy`, a segment "
         "of the primary's WAL is looked for in the archive, and the user's loads must work.",
-    .details = "An error of `ordeal doctor` about a member that can be promoted also fails the "
-               "check. A member that was never the primary is only compared with the others.",
+    .details =
+        "An error of `ordeal doctor` about a member that can be promoted also fails the check. A "
+        "member that was never the primary is only compared with the others. A switchover to an "
+        "unsafe member is skipped, and so is an optional one that the HA manager refuses.",
     .negative_control =
         "tests/unit/orchestrator/checks/test_members.c: a member fails as the primary",
     .params = params,

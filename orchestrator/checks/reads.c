@@ -284,11 +284,17 @@ const struct check check_reads = {
     .method = "Readers on each standby and on the read endpoint ask for the newest transactions, "
               "which are compared with the times of the acknowledgments.",
     .counts = "when the scenario names it; with a read-endpoint, its outages count in every run",
-    .details = "Readers ask every 100 ms. The limit of staleness applies to the read endpoint, or "
-               "else to as many standbys as a commit waits for. Seeing less than before fails "
-               "within a session, and is a warning after a reconnect. A read outage lasts from a "
-               "read that fails or takes a second until five answers in a row. It has the limit of "
-               "a write outage, and fails if it still lasts 10 s after the recovery.",
+    .details =
+        "Readers ask every 100 ms, and the read endpoint has one for each member. A read is as "
+        "stale as the oldest acknowledged commit that it misses. The limit of staleness applies to "
+        "the read endpoint, or else to as many standbys as a commit waits for. Seeing less than "
+        "before fails within a session, and is a warning after a reconnect. Seeing a commit that "
+        "is later lost is a warning too. A read outage lasts from a read that fails or takes a "
+        "second until five answers in a row. It has the limit of a write outage, and fails if it "
+        "still lasts 10 s after the recovery. An expected stall does not count, and "
+        "`new-connections: reported` lifts the limit. One reader connects anew for each read, so a "
+        "silent standby in rotation is one long outage. A reader in an outage goes on for up to 30 "
+        "s after the run. result.json has the longest in details.outage.",
     .advice = "Make the read endpoint's health check limit the lag, drop a silent standby, and "
               "fall back to the primary.",
     .negative_control = "tests/calibration/test_calibration_consumers.c: a stale read endpoint",

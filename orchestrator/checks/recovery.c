@@ -362,7 +362,11 @@ const struct check check_recovery = {
         "no longer works, a rebuilt member has a new error as a future primary, or redundancy "
         "returns later than promise.recovery. Redundancy is back when an erased member streams and "
         "has caught up, counted from the erase. With `max: recovery-limit`, a member that is late "
-        "but makes progress fails only if the topology states promise.recovery or ha.rebuild-time.",
+        "but makes progress fails only if the topology states promise.recovery or ha.rebuild-time. "
+        "A member that makes no progress until recovery.timeout always fails. A rebuilt member is "
+        "examined before the other files of its volume return. The size and rate of its copy come "
+        "from the volume's growth, and the report says whether one more failure would have stopped "
+        "writes.",
     .advice = "The reason names the member, the likely cause from its logs and the repair. Repair "
               "it, and run `ordeal recover`.",
     .negative_control = "tests/calibration/test_calibration_state.c: a member does not come back",

@@ -634,8 +634,11 @@ const struct check check_restore = {
         "disaster. If the run has filled no segment, Ordeal switches it, and still counts those "
         "commits in the RPO. The check fails if pgBackRest has found checksum errors in the "
         "restored or the newest backup. It is inconclusive if the restore stalls or runs out of "
-        "space, the storage fails, or no commit can be compared. A backup without a list of files, "
-        "as under WALG_WITHOUT_FILES_METADATA, gets a warning.",
+        "space, the storage fails, the archiver repeats an error, or no commit can be compared. A "
+        "backup without a list of files, as under WALG_WITHOUT_FILES_METADATA, gets a warning, and "
+        "a lost file then goes unnoticed if recovery creates it again. A database that allows no "
+        "connections gets a warning too. The tar parts of a WAL-G backup and of its delta bases "
+        "must all exist. Keep max below archive.restore-within.",
     .advice = "Read the quoted output of restore_command: PostgreSQL takes any failure of it for "
               "the end of the archive. After an incomplete backup, take a full one, since a delta "
               "would inherit the damage.",

@@ -159,7 +159,8 @@ const struct check check_space = {
     .name = "space",
     .summary = "every volume keeps a margin of free space",
     .method = "The space that is available to users other than root is sampled once a second.",
-    .advice = "Look at the archiver's backlog, at idle slots and at max_slot_wal_keep_size.",
+    .advice = "The reason says how long you would have had to react to an alert at the margin. "
+              "Look at the archiver's backlog, at idle slots and at max_slot_wal_keep_size.",
     .negative_control = "tests/calibration/test_calibration_state.c: a volume that fills",
     .params = params,
     .by_name = true,
