@@ -490,17 +490,21 @@ const struct fault fault_postgres_connect_storm = {
     .metrics = &metrics,
     .plots = plots,
     .ramps = ramps,
-    .manual = {.effect =
-                   "Each client logs in as the workload's user, and runs the query. Meanwhile, the "
-                   "superuser and the replication user try to log in twice a second. With rate, a "
-                   "login's latency counts from when it was due. Through a pooler, keep the "
-                   "clients of in-transaction within the pool's size.",
-               .verified = "With reconnect, clients must be able to log in. With other kinds, all "
-                           "must be connected, or the server full. With saturate, 5% must be late "
-                           "or fail. It is partial if the client node is the bottleneck.",
-               .requires = "A file descriptor and a port for each client; an address has about "
-                           "28,000 ports for each server.",
-               .models = "an application without a pool, retries without backoff"},
+    .manual =
+        {.effect =
+             "Each client logs in as the workload's user, and runs the query. Meanwhile, the "
+             "superuser and the replication user try to log in twice a second. With rate, a "
+             "login's latency counts from when it was due. Through a pooler, keep the clients of "
+             "in-transaction within the pool's size. `hold` shows exhausted slots and the "
+             "reconnects after a failover, half-done holds slots until authentication_timeout, and "
+             "in-transaction keeps a snapshot, which blocks vacuum.",
+         .verified = "With reconnect, clients must be able to log in. With other kinds, all "
+                     "must be connected, or the server full. With saturate, 5% must be late "
+                     "or fail. It is partial if the client node is the bottleneck.",
+         .requires =
+             "A file descriptor and a port for each client; an address has about 28,000 ports for "
+             "each server. The password file of the workload's user must be on the node.",
+         .models = "an application without a pool, retries without backoff"},
     .example = {.target = "c1", .hold_ms = 3000},
     .tests = {.quick = "clients=4", .minimal = "clients=2"},
     .validate = validate,

@@ -502,11 +502,16 @@ const struct fault fault_postgres_connections = {
              "The report gives the memory of a connection by the host's MemAvailable, by the "
              "cgroup and by the sessions' private memory. Lost sessions do not reconnect. There "
              "are at most 40 steps. `for` must cover one hold for each step, one before them, one "
-             "for close and three for phases, and the time to allocate fill.",
+             "for close and three for phases, and the time to allocate fill. `fill` stands for "
+             "grown caches and prepared statements, and then dominates the measured memory.",
          .verified =
              "It is partial if the server ran out of slots, trickle reached less than 80% of its "
              "rate, the outcome in reach did not occur, or sessions were lost without proof of a "
-             "crash. After refused memory, the connections are closed one hold later.",
+             "crash. After refused memory, the connections are closed one hold later. A crash is "
+             "proved by SQLSTATE 57P02, a dead postmaster or a new checkpointer; refused memory by "
+             "53200 or a failed fork, with the same checkpointer afterward.",
+         .requires = "The password files of the workload's user and the superuser, and a file "
+                     "descriptor for each connection.",
          .models = "a pool for each deployment, until the host swaps"},
     .example = {.target = "c1", .with = "connections=20 step=10 hold=1s", .hold_ms = 5000},
     .tests = {.quick = "connections=4 step=4 hold=1ms",

@@ -200,6 +200,7 @@ const struct fault fault_disk_delay = {
          .verified = "It is active when direct operations take at least 90% of the delay.",
          .requires =
              "The kernel module dm-delay. Only drives with a volatile write cache get flushes.",
+         .undo = "Delayed operations complete at once.",
          .models = "an NVMe drive that throttles when hot, congested network storage"},
     .example = {.target = "n3", .with = "delay=20ms", .hold_ms = 3000},
     .needs = NEEDS_DEVICE_MAPPER,

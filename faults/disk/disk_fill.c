@@ -423,10 +423,11 @@ const struct fault fault_disk_fill = {
     .excludes = "disk",
     FAULT_TABLES,
     .manual =
-        {.effect = "The fault allocates files in pgsql_tmp.ordeal-UID at the top of the volume, "
-                   "once. Writes to tables then fail with SQLSTATE 53100. The server panics when "
-                   "it needs a new WAL segment, which may never happen while it recycles segments; "
-                   "disk-full-wal uses those up first.",
+        {.effect =
+             "The fault allocates files in pgsql_tmp.ordeal-UID at the top of the volume, once. "
+             "Writes to tables then fail with SQLSTATE 53100. The server panics when it needs a "
+             "new WAL segment, which may never happen while it recycles segments; disk-full-wal "
+             "uses those up first. The failover time counts from the last commit.",
          .verified = "It is partial if the margin was not reached within 30 s, or if space is free "
                      "again before the undo.",
          .requires = "With `of: inodes`, it must be able to use them up in 40 s.",

@@ -164,10 +164,11 @@ const struct fault fault_disk_freeze = {
     .excludes = "disk",
     FAULT_TABLES,
     .manual =
-        {.effect =
-             "The kernel freezes the file system. PostgreSQL accepts connections and answers "
-             "reads, but commits hang, and a waiting process cannot be killed. With `reads: yes`, "
-             "a device-mapper device is suspended too, so that reads outside the page cache hang.",
+        {.effect = "The kernel freezes the file system. PostgreSQL accepts connections and answers "
+                   "reads, but commits hang, and a waiting process cannot be killed. With `reads: "
+                   "yes`, a device-mapper device is suspended too, so that reads outside the page "
+                   "cache hang. No other server can start on that data directory. Without "
+                   "device-mapper, the plan and the report say that only writes hang.",
          .verified = "It is active when a test write has blocked for 200 ms, and on a suspended "
                      "device a read too.",
          .requires =

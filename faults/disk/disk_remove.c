@@ -153,8 +153,8 @@ const struct fault fault_disk_remove = {
              "As for disk.shutdown. The volume must be directly on the disk or a partition, whose "
              "controller holds no other mount, swap area or stacked device. Under NVMe multipath, "
              "the drive must have exactly one controller. Labs do not support the fault.",
-         .undo = "The bus is rescanned. If the firmware does not return the disk, the fault stays "
-                 "open until you reboot the host.",
+         .undo = "The bus is rescanned, and the undo goes on as for disk.shutdown. If the firmware "
+                 "does not return the disk, the fault stays open until you reboot the host.",
          .models = "a pulled disk, a loose cable, a lost instance store"},
     .example = {.target = "n3", .hold_ms = 3000},
     .needs = NEEDS_NVME,

@@ -401,10 +401,12 @@ const struct fault fault_memory_limit = {
     .manual = {.effect =
                    "The kernel reclaims page cache, then swaps, and finally kills a process. With "
                    "swap-reads, a primary can stall without being killed. The limit must be lower "
-                   "than the current one, and cgroup v1 rejects one that it cannot reach.",
+                   "than the current one, and cgroup v1 rejects one that it cannot reach. The swap "
+                   "limit of a parent cgroup, which Podman can set, does not grow.",
                .verified = "It is active when PostgreSQL has reached the limits, and has used half "
                            "of any swap-reads.",
                .requires = "For swap-reads, swap on a disk and the io controller.",
+               .undo = "Swapped pages return when they are used.",
                .models = "too low a limit on a container or a unit, a smaller instance"},
     .example = {.target = "n3", .with = "memory=16MiB", .hold_ms = 3000},
     .needs = NEEDS_MEMORY_CGROUP,

@@ -497,12 +497,15 @@ const struct fault fault_memory_oom = {
              "acknowledged commits",
     .excludes = "memory",
     FAULT_TABLES,
-    .manual = {.effect = "The process gets the highest OOM score, its cgroup's limit is lowered, "
-                         "and a helper allocates the rest. The kernel first drops the page cache, "
-                         "which can take minutes on a large host. On cgroup v2, systemd's default "
-                         "OOMPolicy=stop then stops the whole unit.",
+    .manual = {.effect =
+                   "The process gets the highest OOM score, its cgroup's limit is lowered, and a "
+                   "helper allocates the rest. The kernel first drops the page cache, which can "
+                   "take minutes on a large host; the fault fails after 60 s without progress. On "
+                   "cgroup v2, systemd's default OOMPolicy=stop then stops the whole unit. A "
+                   "container ends if the victim is its first process.",
                .verified = "The kernel's log must name that process, which can fail if the agent "
-                           "lacks CAP_SYS_RESOURCE.",
+                           "lacks CAP_SYS_RESOURCE. For the postmaster, another node confirms that "
+                           "the port refuses connections.",
                .requires = "Read access to /dev/kmsg, and a cgroup without the agent and without "
                            "memory.oom.group (OOMPolicy=kill).",
                .undo = "The limits and scores are restored after the first kill.",

@@ -66,14 +66,15 @@ const struct fault fault_network_partition = {
     .excludes = "network",
     FAULT_TABLES,
     .manual =
-        {.effect =
-             "The fault adds the nftables table inet ordeal_UID. It blocks the peers' addresses in "
-             "the topology, but no second address of theirs, and never the control connection. "
-             "With `only: dcs`, replication and etcd's peer traffic continue.",
+        {.effect = "The fault adds the nftables table inet ordeal_UID. It blocks the peers' "
+                   "addresses in the topology, but no second address of theirs, and never the "
+                   "control connection. With `only: dcs`, replication and etcd's peer traffic "
+                   "continue. A node that is cut off from all others cannot claim the virtual IP.",
          .verified =
              "The node and its containers try to connect to each peer, and a peer tries to connect "
-             "back. Silence counts only if the rule has counted packets. With `only: dcs`, it is "
-             "partial if the node uses a DCS host that the topology lacks.",
+             "back, to port or else to the agent, the database, the DCS, the manager's API and the "
+             "endpoint. Silence counts only if the rule has counted packets. With `only: dcs`, it "
+             "is partial if the node uses a DCS host that the topology lacks.",
          .requires = "nft, and the nf_tables family inet.",
          .undo = "Connections resume at their next retransmission, which can take as long as the "
                  "partition lasted.",

@@ -39,7 +39,8 @@ const struct fault fault_network_rate = {
     .metrics = &metrics,
     .manual = {.effect =
                    "Packets wait in one queue with room for 200 ms, and further ones are dropped.",
-               .verified = "It is active when a packet has passed.",
+               .verified = "It is active when a packet has passed. If the reported throughput is "
+                           "far below the rate, the limit changed little.",
                .models = "a link that negotiated a lower speed, a bandwidth quota"},
     .example = {.target = "n1", .with = "peers=n3 rate=1Mbit/s", .hold_ms = 3000},
     .tests = {.quick = "peers=n2 rate=1Mbit/s"},

@@ -46,9 +46,10 @@ const struct fault fault_node_isolate = {
              "sessions that do not wait for a synchronous standby",
     .excludes = "network",
     FAULT_TABLES,
-    .manual = {.effect = "Every packet is dropped, also to the archive, name servers and "
-                         "administrators. Only loopback and the control connection pass. A node "
-                         "with network storage hangs meanwhile.",
+    .manual = {.effect =
+                   "Every packet is dropped, also to the archive, name servers and administrators. "
+                   "Only loopback and the control connection pass. A node with network storage "
+                   "hangs meanwhile. Its containers reach only their host and each other.",
                .verified = "As for network.partition, with every node as a peer.",
                .requires = "As for network.partition.",
                .models = "a failed network card or switch port, a wrong security group"},

@@ -555,25 +555,37 @@ const struct fault fault_node_erase = {
     FAULT_TABLES,
     .manual =
         {.effect =
-             "The agent kills PostgreSQL, moves all files into ordeal-aside.UID at the top of the "
-             "volume, and creates the member's directories again, empty and blocked. When another "
-             "member has acknowledged a commit as the primary, the agent archives the old server's "
-             "complete WAL segments, and unblocks the directories for the rebuild. Only then, and "
-             "only if two copies do not fit, does it delete the old relations and WAL. This also "
-             "holds if the orchestrator dies. Your provisioning of a new drive is not tested, and "
-             "the rebuild begins later than on a new drive.",
+             "The agent flushes the volume, kills PostgreSQL, moves all files into "
+             "ordeal-aside.UID at the top of the volume, and creates the member's directories "
+             "again, empty and blocked. When another member has acknowledged a commit as the "
+             "primary, the agent archives the old server's complete WAL segments from before the "
+             "fork, without overwriting any. If two copies do not fit, it then waits for a "
+             "synchronous commit, and deletes the old relations and WAL. Last, it unblocks the "
+             "directories for the rebuild. This also holds if the orchestrator dies. Your "
+             "provisioning of a new drive is not tested, and the rebuild begins later than on a "
+             "new drive. A real loss would take the unarchived WAL along, so the run warns of its "
+             "size. If another member keeps the last copy, the data is deleted at once if the "
+             "restore needs the room. Patroni cannot start while the directory is blocked; a run "
+             "starts its unit again.",
          .verified = "The data directory must be set aside, and no server may run in it.",
-         .requires = "As for disk.shutdown. The data and the WAL must be in subdirectories of the "
-                     "volume. The volume must hold no other running server's files, no archive in "
-                     "use, no link to the data directory, and neither the superuser's password "
-                     "file nor ssl-root. Another member must accept that login from this node. "
-                     "Except under `ha: manual`, no tablespace may be on another volume.",
+         .requires =
+             "As for disk.shutdown. The data and the WAL must be in subdirectories of the volume. "
+             "The volume must hold no other running server's files, no archive in use, no link to "
+             "the data directory, and neither the superuser's password file nor ssl-root. Another "
+             "member must accept that login from this node. Except under `ha: manual`, no "
+             "tablespace may be on another volume. The data directory must be complete, and a "
+             "volume with a tablespace must hold it too. An archive that the topology does not "
+             "name is found only while the primary answers.",
          .undo =
+             "A run undoes the fault after the recovery, when it has examined the rebuilt member. "
              "If no member was promoted, the member gets all its data back, and the run does not "
              "pass; the undo waits until every other member has confirmed that. Otherwise, once "
              "the member streams again, the old relations and WAL are deleted, and all other files "
              "return. One that the rebuild has replaced returns as NAME.before-UID. `ordeal "
-             "inject` begins the undo after --for, so give a primary time for the failover.",
+             "inject` begins the undo after --for, so give a primary time for the failover. It "
+             "waits up to 10 minutes for an HA manager's rebuild. If the lease expires first, the "
+             "other files return once the directory is unblocked. Except under `ha: manual`, those "
+             "inside the member's directories wait for the new copy.",
          .models = "an instance store after a stop, a replaced drive"},
     .example = {.target = "n3"},
     .destroys = DESTROYS_DATA,

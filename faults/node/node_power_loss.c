@@ -37,9 +37,9 @@ const struct fault fault_node_power_loss = {
     .limitation = "data that the kernel had written back survives the power loss; volatile device "
                   "caches, missing flush commands and torn sectors are not modeled unless the "
                   "power driver cuts real power",
-    .manual = {.effect =
-                   "This is node.crash with the power driver's command cut. Commits that were "
-                   "acknowledged with fsync = off, or by a drive that ignores flushes, are lost.",
+    .manual = {.effect = "This is node.crash with the power driver's command cut. Commits that "
+                         "were acknowledged with fsync = off, or by a drive that ignores flushes, "
+                         "are lost. To cut several nodes at once, use `mode: all` or a zone.",
                .verified = "As for node.crash. The loss of unflushed pages cannot be observed.",
                .models = "a power failure in a rack or a zone"},
     .example = {.target = "n3", .hold_ms = 3000},

@@ -460,14 +460,17 @@ const struct fault fault_node_torn_write = {
     FAULT_TABLES,
     .limitation = "only one page is torn, and its lost half reads as zeros instead of its previous "
                   "contents; all other writes survive",
-    .manual = {.effect =
-                   "The fault overwrites half of a page of ordeal.journal that was modified since "
-                   "the last checkpoint, and never touches another table. With full_page_writes, "
-                   "recovery restores it. Without, it needs `irreparable: yes`: recovery then "
-                   "fails if there are data checksums, and otherwise rows are missing.",
-               .verified = "The processes must have exited, and the page is read back.",
-               .requires = "pg_waldump, pg_controldata, and PostgreSQL 19 or earlier.",
-               .models = "a power failure on a drive without power-loss protection"},
+    .manual =
+        {.effect =
+             "The fault overwrites half of a page of ordeal.journal that was modified since the "
+             "last checkpoint, and never touches another table. With full_page_writes, recovery "
+             "restores it. Without, it needs `irreparable: yes`: recovery then fails if there are "
+             "data checksums, and otherwise rows are missing. It runs CHECKPOINT if there is no "
+             "such page. The node keeps running, so this works on real hosts.",
+         .verified = "The processes must have exited, and the page is read back. Another node "
+                     "confirms that the port refuses connections.",
+         .requires = "pg_waldump, pg_controldata, and PostgreSQL 19 or earlier.",
+         .models = "a power failure on a drive without power-loss protection"},
     .example = {.target = "n3"},
     .needs = NEEDS_CHANGED_PAGES,
     .destroys = DESTROYS_SERVER,

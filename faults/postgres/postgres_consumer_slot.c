@@ -224,12 +224,13 @@ const struct fault fault_postgres_consumer_slot = {
     .paths = PATHS_SLOTS,
     .manual = {.effect =
                    "The primary gets the slot, and each standby an undo record for its copy. The "
-                   "check change-stream injects this fault by itself, with a boot-lease of 60 s.",
+                   "check change-stream injects this fault by itself, with a boot-lease of 60 s. "
+                   "The slot retains WAL and catalog rows until a consumer has confirmed them.",
                .verified = "It is partial while the slot cannot be used.",
                .requires = "Under Patroni, the same access as patroni.config, to add the slot to "
                            "slots or ignore_slots.",
-               .undo = "PostgreSQL drops a synchronized copy itself, as long as "
-                       "sync_replication_slots is on.",
+               .undo = "Patroni's entry is removed, and then the slot. PostgreSQL drops a "
+                       "synchronized copy itself, as long as sync_replication_slots is on.",
                .models = "a consumer's slot that a failover loses"},
     .example = {.target = "n1", .hold_ms = 3000},
     .needs = NEEDS_LOGICAL_SLOTS,

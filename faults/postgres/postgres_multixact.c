@@ -461,16 +461,19 @@ const struct fault fault_postgres_multixact = {
     .metrics = &metrics,
     .plots = plots,
     .ramps = ramps,
-    .manual = {.effect =
-                   "While old row versions remain, every lock must read their MultiXacts too, and "
-                   "the SLRU buffers overflow. The result compares the locks of the first and the "
-                   "last 5 s, and calls 100 page reads a second an overflow. The updaters queue on "
-                   "purpose, and their reported latency is the time beyond that.",
-               .verified = "It is partial until the outcome in reach occurs. For reads, `for` must "
-                           "be at least 15 s, and more with larger buffers.",
-               .requires = "For `oldest: prepared`, max_prepared_transactions above 0.",
-               .undo = "The MultiXacts remain until vacuum removes them.",
-               .models = "inserts that reference a small, frequently updated table"},
+    .manual =
+        {.effect =
+             "While old row versions remain, every lock must read their MultiXacts too, and the "
+             "SLRU buffers overflow. The result compares the locks of the first and the last 5 s, "
+             "and calls 100 page reads a second an overflow. From PostgreSQL 17 on, it names that "
+             "cache's setting. The run warns if the rate of locks also halved while sessions "
+             "waited for the caches. The updaters queue on purpose, for updaters x pause / "
+             "parents, and their reported latency is the time beyond that.",
+         .verified = "It is partial until the outcome in reach occurs. For reads, `for` must "
+                     "be at least 15 s, and more with larger buffers.",
+         .requires = "For `oldest: prepared`, max_prepared_transactions above 0.",
+         .undo = "The MultiXacts remain until vacuum removes them.",
+         .models = "inserts that reference a small, frequently updated table"},
     .example = {.target = "c1", .with = "clients=8 updaters=20 reach=multixacts", .hold_ms = 3000},
     .tests = {.quick = "clients=4 updaters=2 pause=50ms reach=multixacts",
               .minimal = "clients=2 updaters=1 reach=multixacts",

@@ -154,12 +154,14 @@ const struct fault fault_postgres_query_memory = {
     .settle_ms = SETTLE_MS,
     .metrics = &metrics,
     .plots = plots,
-    .manual = {.effect = "A hash join cannot split equal values into batches. The fault loads such "
-                         "rows into an unlogged table after analyzing it, and joins them. A "
-                         "parallel worker counts as a session, without the shared hash table.",
-               .verified = "It is partial until a session has used twice the allowed memory; with "
-                           "`statistics: fresh`, in the opposite case.",
-               .models = "a report that runs after a bulk load"},
+    .manual =
+        {.effect = "A hash join cannot split equal values into batches. The fault loads such "
+                   "rows into an unlogged table after analyzing it, and joins them. A "
+                   "parallel worker counts as a session, without the shared hash table.",
+         .verified =
+             "It is partial until a session has used twice the allowed memory; with `statistics: "
+             "fresh`, in the opposite case. With workers, a parallel worker must have run.",
+         .models = "a report that runs after a bulk load"},
     .example = {.target = "c1", .with = "rows=400000 clients=1", .hold_ms = 20000},
     .tests = {.minimal = "clients=1 rows=10000"},
 };

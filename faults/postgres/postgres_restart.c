@@ -79,6 +79,7 @@ const struct fault fault_postgres_restart = {
     .manual = {.effect = "This is a fast shutdown. Under Patroni, its API does the restart.",
                .verified = "It is active once another postmaster runs.",
                .requires = "Patroni or `ha: manual`.",
+               .undo = "A server whose restart was interrupted is started.",
                .models = "a changed setting that needs a restart"},
     .example = {.target = "n3"},
     .destroys = DESTROYS_PROCESSES,

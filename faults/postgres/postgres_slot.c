@@ -85,6 +85,9 @@ const struct fault fault_postgres_slot = {
          .requires =
              "For a logical slot, test_decoding and, before PostgreSQL 19, wal_level = logical. "
              "Under Patroni, the same access as patroni.config, to add the slot to ignore_slots.",
+         .effect = "The server keeps all WAL until the volume is full, or max_slot_wal_keep_size "
+                   "invalidates the slot.",
+         .undo = "The slot is dropped. If no server process is left, its directory is removed.",
          .models = "the slot of a removed standby"},
     .example = {.target = "n1", .hold_ms = 5000},
     .supported = supported,

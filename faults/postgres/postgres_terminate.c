@@ -288,7 +288,8 @@ const struct fault fault_postgres_terminate = {
                         "standby, so a failover can lose them",
     FAULT_TABLES,
     .manual = {.effect = "The fault signals the sessions that meet all conditions, once, and fails "
-                         "if there are none. `sessions: ordeal` implies `workload: yes`.",
+                         "if there are none. `sessions: ordeal` implies `workload: yes`. Standbys "
+                         "reconnect after wal_retrieve_retry_interval.",
                .verified = "It is partial if only some of them end within 5 s.",
                .models = "a script that ends idle transactions"},
     .example = {.target = "n1", .with = "type=walsender application=n2"},

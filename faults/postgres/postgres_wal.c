@@ -156,9 +156,11 @@ const struct fault fault_postgres_wal = {
     .settle_ms = SETTLE_MS,
     .forecast = forecast,
     .metrics = &metrics,
-    .manual = {.effect = "The messages change no table and compress only partly. While it writes "
-                         "size, the fault waits whenever a slot has used half of "
-                         "max_slot_wal_keep_size, and stops early after 20 s of that.",
+    .manual = {.effect =
+                   "The messages change no table and compress only partly. While it writes size, "
+                   "the fault waits whenever a slot has used half of max_slot_wal_keep_size, and "
+                   "stops early after 20 s of that. Under Patroni, which advances the standbys' "
+                   "slots once a cycle, it also slows down after writing half of that setting.",
                .verified = "It is partial below 80% of the rate.",
                .models = "a bulk load, a table rewrite"},
     .example = {.target = "c1", .with = "rate=4MiB/s", .hold_ms = 5000},

@@ -225,14 +225,19 @@ const struct fault fault_postgres_write_load = {
     .forecast = forecast,
     .excludes = "postgres-write-load",
     .settle_ms = SETTLE_MS,
-    .manual = {.effect =
-                   "The sessions update random rows of a table like pgbench_accounts, and insert "
-                   "into an indexed history, until the server's total reaches the rate. This WAL "
-                   "replays about as fast as pgbench's. Building the table writes 1.5 times its "
-                   "size in WAL. Without a rate, the sessions pause while a standby is missing or "
-                   "16 MiB behind, or over two WAL files wait for the archiver.",
-               .verified = "It is partial below 80% of the rate.",
-               .models = "the busiest hour of the day"},
+    .manual =
+        {.effect =
+             "The sessions update random rows of a table like pgbench_accounts, and insert into an "
+             "indexed history, until the server's total reaches the rate. This WAL replays about "
+             "as fast as pgbench's. Building the table writes 1.5 times its size in WAL, and ends "
+             "with a checkpoint. Without a rate, the sessions pause while a standby is missing or "
+             "16 MiB behind, or over two WAL files wait for the archiver. They do not wait for "
+             "replay that is delayed or stands still, and write at most max_slot_wal_keep_size in "
+             "40 s. A transaction updates up to 1,000 rows, and inserts two for each. The history "
+             "is truncated at a quarter of size, but not below 8 MiB. Under an old snapshot, the "
+             "table grows by up to a third of the WAL.",
+         .verified = "It is partial below 80% of the rate.",
+         .models = "the busiest hour of the day"},
     .example = {.target = "c1", .with = "rate=2MiB/s", .hold_ms = 8000},
     .tests = {.quick = "rate=256KiB/s size=1MiB clients=1"},
 };

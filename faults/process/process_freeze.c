@@ -354,6 +354,8 @@ const struct fault fault_process_freeze = {
          .verified = "All chosen processes must be frozen. For the postmaster, a client also "
                      "confirms that the server does not answer.",
          .requires = "For `method: cgroup`, cgroup v2 or the v1 freezer.",
+         .undo = "A server that was started meanwhile is not touched, and a container that its "
+                 "engine has paused stays paused.",
          .models = "a paused virtual machine, a large core dump, extreme swapping"},
     .example = {.target = "n3", .with = "process=everything", .hold_ms = 3000},
     .tests = {.representative = true},

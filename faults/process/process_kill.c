@@ -394,11 +394,14 @@ const struct fault fault_process_kill = {
     FAULT_TABLES,
     .limitation = "killing a process is not a power loss: the kernel keeps the page cache and "
                   "still sends the data queued in the process's sockets",
-    .manual = {.effect = "A killed child causes crash recovery, and a killed startup process shuts "
-                         "the standby down. After the postmaster's death, its children can still "
-                         "acknowledge commits for a moment. With term, a child ends alone. A "
-                         "daemon's name selects all of its processes on the node, but only this "
-                         "cluster's Patroni. PID 1, the agent and the guardian are never signaled.",
+    .manual = {.effect =
+                   "A killed child causes crash recovery, and a killed startup process shuts the "
+                   "standby down. After the postmaster's death, its children can still acknowledge "
+                   "commits for a moment. With term, a child ends alone. For the postmaster, term, "
+                   "int and quit are a smart, fast and immediate shutdown. `patroni` never "
+                   "includes PostgreSQL, and `everything` never includes Patroni. A daemon's name "
+                   "selects all of its processes on the node, but only this cluster's Patroni. PID "
+                   "1, the agent and the guardian are never signaled.",
                .verified = "All signaled processes must exit within 5 s. For the postmaster, a "
                            "client also confirms that the port refuses connections.",
                .models = "the OOM killer, a crash in an extension"},

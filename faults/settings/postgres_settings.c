@@ -507,14 +507,18 @@ const struct fault fault_postgres_settings = {
              "Settings that Patroni controls need `restart: yes`, and change cluster-wide. It "
              "rejects wal_level, search_path, temp_tablespaces, and settings that could make the "
              "server unreachable, name code to run, may be secret, change in a failover or are on "
-             "the command line. Limits that a standby must match can only be lowered.",
+             "the command line. Limits that a standby must match can only be lowered. A restart "
+             "may cause a failover, and a server that is fenced meanwhile is not started again.",
          .verified = "It is partial unless a new session sees a changed value.",
          .requires =
              "For a restart, Patroni or `ha: manual`, and no other change that waits for one.",
          .undo = "Each line of postgresql.auto.conf that still has the fault's value is restored, "
                  "also while the server is down. A base backup from the time of the fault keeps "
                  "the values. So does a member that Patroni has rewound or rebuilt from the "
-                 "target, which the run reports as a leftover.",
+                 "target, which the run reports as a leftover. The same holds for a server that "
+                 "was starting during the undo, until its next reload. Any member that has started "
+                 "with a cluster-wide value is restarted. The undo is retried while the server "
+                 "does not respond or its data directory is missing.",
          .models = "work_mem raised and forgotten, synchronous_commit off for a bulk load"},
     .example = {.target = "n1", .with = "settings=work_mem=64kB", .hold_ms = 3000},
     .validate = validate,
