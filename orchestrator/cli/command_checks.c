@@ -6,7 +6,7 @@
 #include "lib/base/owned.h"
 #include "orchestrator/checks/check.h"
 #include "orchestrator/cli/command.h"
-#include "orchestrator/cli/manual.h"
+#include "orchestrator/cli/help_layout.h"
 
 static const char *counts_when(const struct check *check)
 {
@@ -42,14 +42,14 @@ static void print_one(const struct check *check)
     OWNED_BUFFER struct buffer text = BUFFER(64 * 1024);
 
     buffer_printf(&text, "%s\n  %s\n\n", check->name, check->summary);
-    manual_entry(&text, "method", check->method);
-    manual_entry(&text, "", check->details);
-    manual_entry(&text, "counts", counts_when(check));
+    help_entry(&text, "method", check->method);
+    help_entry(&text, "", check->details);
+    help_entry(&text, "counts", counts_when(check));
     if (check->needs == CHECK_NEEDS_ARCHIVE)
-        manual_entry(&text, "needs", "an archive in the topology");
-    manual_entry(&text, "if it fails", check->advice);
-    manual_entry(&text, "limitation", check->limitation);
-    manual_entry(&text, "tested by", check->negative_control);
+        help_entry(&text, "needs", "an archive in the topology");
+    help_entry(&text, "if it fails", check->advice);
+    help_entry(&text, "limitation", check->limitation);
+    help_entry(&text, "tested by", check->negative_control);
     if (check->params->type != PARAM_END) {
         put_example(&text, check);
         buffer_puts(&text, "\nparameters\n");

@@ -7,7 +7,7 @@
 #include "lib/base/quote.h"
 #include "orchestrator/audit/production.h"
 #include "orchestrator/cli/access.h"
-#include "orchestrator/cli/manual.h"
+#include "orchestrator/cli/help_layout.h"
 #include "orchestrator/cli/next.h"
 #include "orchestrator/doctor/doctor.h"
 
@@ -95,9 +95,9 @@ static int print_rules(void)
         for (const struct audit_rule *rule = *table; rule->id != NULL; rule++) {
             buffer_printf(&text, "%s%s: %s%s\n", text.length > 0 ? "\n" : "", rule->id,
                           severity_text(rule), rule->access == WITH_URL ? ", only with a URL" : "");
-            manual_entry(&text, "  when", rule->when);
-            manual_entry(&text, "  why", rule->why);
-            manual_entry(&text, "  fix", rule->fix);
+            help_entry(&text, "  when", rule->when);
+            help_entry(&text, "  why", rule->why);
+            help_entry(&text, "  fix", rule->fix);
         }
     fputs(buffer_text(&text), stdout);
     return EXIT_PASS;

@@ -7,7 +7,7 @@
 #include "lib/base/owned.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/cli/command.h"
-#include "orchestrator/cli/manual.h"
+#include "orchestrator/cli/help_layout.h"
 
 enum { TEXT_MAX = 64 * 1024, NAMES_MAX = 256 };
 
@@ -121,10 +121,10 @@ static void put_needs(struct buffer *text, const struct fault *fault)
 
     for (const struct fault_need *need = fault_need_list(); need->name != NULL; need++)
         if ((fault->needs & need->bit) != 0) {
-            manual_entry(text, title, need->text);
+            help_entry(text, title, need->text);
             title = "";
         }
-    manual_entry(text, title, fault->manual.requires);
+    help_entry(text, title, fault->manual.requires);
 }
 
 static void put_metrics(struct buffer *text, const char *title, const struct fault_metric *metric)
@@ -144,25 +144,24 @@ static enum status describe(const struct fault *fault, struct error *err)
     buffer_printf(&text, "%s: ", fault->name);
     wrap_text(&text, fault->summary, 2, 100);
     buffer_puts(&text, "\n");
-    manual_entry(&text, "stands for", fault->manual.models);
-    manual_entry(&text, "effect", fault->manual.effect);
-    manual_entry(&text, "run by", fault->executor == EXECUTE_POWER ? "the power agent" : NULL);
-    manual_entry(&text, "duration",
-                 fault->holds ? "active until undone; \"for\" is required"
-                              : "none (one-shot fault)");
-    manual_entry(&text, "verified", fault->manual.verified);
-    manual_entry(&text, "undo", fault->manual.undo);
-    manual_entry(&text, "reversible", fault->reversible ? "yes" : "no");
-    manual_entry(&text, "recovery", fault->restores);
-    manual_entry(&text, "can lose", fault->loses);
-    manual_entry(&text, "at risk", fault_cost_text(fault->cost));
-    manual_entry(&text, "application", fault->application_data);
+    help_entry(&text, "stands for", fault->manual.models);
+    help_entry(&text, "effect", fault->manual.effect);
+    help_entry(&text, "run by", fault->executor == EXECUTE_POWER ? "the power agent" : NULL);
+    help_entry(&text, "duration",
+               fault->holds ? "active until undone; \"for\" is required" : "none (one-shot fault)");
+    help_entry(&text, "verified", fault->manual.verified);
+    help_entry(&text, "undo", fault->manual.undo);
+    help_entry(&text, "reversible", fault->reversible ? "yes" : "no");
+    help_entry(&text, "recovery", fault->restores);
+    help_entry(&text, "can lose", fault->loses);
+    help_entry(&text, "at risk", fault_cost_text(fault->cost));
+    help_entry(&text, "application", fault->application_data);
     if (fault->excludes != NULL)
-        manual_entry(&text, "excludes",
-                     arena_printf(arena, "other faults of group \"%s\" on the same target",
-                                  fault->excludes));
+        help_entry(&text, "excludes",
+                   arena_printf(arena, "other faults of group \"%s\" on the same target",
+                                fault->excludes));
     put_needs(&text, fault);
-    manual_entry(&text, "limitation", fault->limitation);
+    help_entry(&text, "limitation", fault->limitation);
     buffer_puts(&text, "\nparameters\n");
     param_help(fault->params, &text);
     if (fault->metrics != NULL) {

@@ -5,14 +5,13 @@
 #include <stdcountof.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "lib/base/owned.h"
 #include "lib/data/wrap.h"
 #include "orchestrator/base/directories.h"
-#include "orchestrator/base/terminal.h"
+#include "orchestrator/cli/help_layout.h"
 
-enum { HELP_WIDTH_MAX = 100, COMMAND_COLUMN = 19, OPTION_COLUMN = 25, CODE_COLUMN = 6 };
+enum { COMMAND_COLUMN = 19, OPTION_COLUMN = 25, CODE_COLUMN = 6 };
 enum { UNGROUPED_OPTIONS_MAX = 7 };
 
 #define TASK(...)
@@ -65,13 +64,6 @@ static const char purpose[] =
     "acknowledged commit is lost, that only one node accepts writes at a time, and that writes "
     "return within the promised time.";
 
-static size_t help_width(void)
-{
-    size_t width = terminal_width(STDOUT_FILENO, HELP_WIDTH_MAX);
-
-    return width < HELP_WIDTH_MAX ? width : HELP_WIDTH_MAX;
-}
-
 /* A row of a list, whose description starts at `column`, or below a name that is too long. */
 static void put_row(struct buffer *text, const char *name, size_t column, const char *description)
 {
@@ -79,16 +71,6 @@ static void put_row(struct buffer *text, const char *name, size_t column, const 
 
     buffer_printf(text, "  %-*s%s", fits ? (int) column - 2 : 0, name, fits ? "" : "\n");
     wrap_text(text, description, column, help_width());
-}
-
-void manual_entry(struct buffer *text, const char *label, const char *words)
-{
-    enum { COLUMN = 13 };
-
-    if (words == NULL)
-        return;
-    buffer_printf(text, "%-*s", COLUMN, label);
-    wrap_text(text, words, COLUMN, help_width());
 }
 
 static void put_task(struct buffer *text, const struct entry *task, bool all)

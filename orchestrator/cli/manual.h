@@ -18,7 +18,5 @@ void manual_command(const struct command *command, bool all, struct buffer *text
 void manual_page(struct buffer *text); /* roff, section 1 */
 void manual_markdown(struct buffer *text);
 void manual_completion(struct buffer *text); /* bash */
-/* A label and its wrapped text, in a description of a fault, check or rule. Skips a NULL text. */
-void manual_entry(struct buffer *text, const char *label, const char *words);
 
 #endif

@@ -600,7 +600,7 @@ static const struct calibration rows[] = {
      .plant = nothing_examined,
      PROVES_NOTHING("integrity", "examined nothing")},
 
-    {.planted = "nothing (steady state)", PASSES("steady-state", "healthy before and after")},
+    {.planted = "nothing (steady state)", PASSES("steady-state", "met before and after")},
     {.planted = "unhealthy after the method",
      .plant = unhealthy_after,
      FAILS("steady-state", "not healthy after")},

@@ -10,6 +10,7 @@
 #include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "orchestrator/cli/command.h"
+#include "tests/support/runs/run_result.h"
 #include "tests/support/suite.h"
 
 extern const struct command command_faults;
@@ -113,7 +114,7 @@ START_TEST(example_needs_metrics_and_limitation_are_shown)
         strstr(text, "ordeal inject disk.limit --target n1 --with write-iops=20 --for 5s\n"));
     ck_assert_ptr_nonnull(strstr(text, "needs        a write workload\n"));
     ck_assert_ptr_nonnull(strstr(text, "write throughput (MiB/s)\n"));
-    ck_assert_ptr_nonnull(strstr(text, fault_find("disk.limit")->limitation));
+    expect_words(text, fault_find("disk.limit")->limitation);
 }
 END_TEST
 
