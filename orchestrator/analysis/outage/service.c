@@ -155,17 +155,20 @@ int64_t service_usual_p99_ns(const struct outage *outage, const struct service *
     enum { MOST_SECONDS = 60 };
     OWNED_ARENA struct arena *scratch = arena_new();
     struct series seconds = {.arena = scratch};
-    int64_t from_ns = MAX(baseline->from_ns, baseline->to_ns - MOST_SECONDS * NS_PER_SECOND);
+    int64_t first_ns = MAX(baseline->from_ns, baseline->to_ns - MOST_SECONDS * NS_PER_SECOND);
 
-    for (; from_ns + NS_PER_SECOND <= baseline->to_ns; from_ns += NS_PER_SECOND) {
-        const struct service second = measure(outage, from_ns, from_ns + NS_PER_SECOND, true);
+    /* The first of them may overlap the next, so that no stall is left out. */
+    for (int64_t to_ns = baseline->to_ns; to_ns > first_ns; to_ns -= NS_PER_SECOND) {
+        int64_t from_ns = MAX(to_ns - NS_PER_SECOND, first_ns);
+        const struct service second =
+            measure(outage, from_ns, MIN(from_ns + NS_PER_SECOND, baseline->to_ns), true);
 
         if (second.count >= SERVICE_LEAST)
             series_add(&seconds, (int64_t) second.p99_ns.value);
     }
     int64_t whole_ns = (int64_t) baseline->p99_ns.value;
-    return seconds.count == 0 ? whole_ns
-                              : MIN(whole_ns, series_select(&seconds, (seconds.count - 1) / 2));
+    size_t rarer = seconds.count / (SERVICE_WINDOW_MS / 1000 + 1); /* than once in a window */
+    return seconds.count == 0 ? whole_ns : series_select(&seconds, seconds.count - 1 - rarer);
 }
 
 const char *service_baseline(const struct outage *outage, int64_t fault_ns, double asked,

@@ -36,7 +36,10 @@ struct service {
 
 /* An answer on a branch that was abandoned is no service. */
 struct service service_measure(const struct outage *outage, int64_t from_ns, int64_t to_ns);
-/* The median of the p99 of its seconds, which one hitch does not raise. At most its own p99. */
+/*
+ * The p99 of its worst second in ten. A whole window must stay below a limit that follows from
+ * this, so it has to include the stalls that a healthy server has, such as at each segment switch.
+ */
 int64_t service_usual_p99_ns(const struct outage *outage, const struct service *baseline);
 /*
  * From a second after the first write, since clients connect then and work off what waited for

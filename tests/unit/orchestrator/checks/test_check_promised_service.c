@@ -3,6 +3,7 @@
 /* `promise.service`. In a built run 400 writes a second return at 6.8 s, and go on until 10 s. */
 #include <stdcountof.h>
 
+#include "lib/base/clock.h"
 #include "lib/base/owned.h"
 #include "tests/support/runs/run_judge.h"
 #include "tests/support/runs/run_more.h"
@@ -185,6 +186,22 @@ START_TEST(recurring_spikes_are_poor_service)
 }
 END_TEST
 
+START_TEST(stalls_that_the_baseline_has_too_are_normal)
+{
+    for (size_t i = 0; i < run->ledgers[0].count; i++) {
+        struct ledger_record *write = &run->ledgers[0].records[i];
+        if (write->kind == LEDGER_OUTCOME && write->done_ns >= run_client_ns(3000) &&
+            write->done_ns < run_client_ns(3200))
+            write->scheduled_ns -= 90 * NS_PER_MS;
+    }
+    for (int64_t at_ms = 10000; at_ms < 40000; at_ms += 3000) {
+        SERVE(.from_ms = at_ms, .until_ms = at_ms + 200, .late_every = 1, .late_ms = 90);
+        SERVE(.from_ms = at_ms + 200, .until_ms = at_ms + 3000);
+    }
+    expect_summary(RUN_PASS, "p99 back after 0.0 s", false);
+}
+END_TEST
+
 START_TEST(normal_service_begins_with_a_normal_second)
 {
     static const struct {
@@ -293,7 +310,8 @@ TEST_MAIN("promised service", 60, setup, NULL, a_slow_successor_fails_the_promis
           a_relapse_counts, the_limit_applies_to_the_total, a_single_slow_second_is_no_relapse,
           a_promise_does_not_relax_the_brownout, a_p99_that_stays_high_reads_as_not_back,
           a_last_value_within_the_limit_is_explained, recurring_spikes_are_poor_service,
-          normal_service_begins_with_a_normal_second, one_normal_window_leaves_nothing_undecided,
-          a_stated_load_that_was_stopped_is_not_judged, a_promise_can_be_missed_before_any_fault,
-          a_short_run_proves_nothing, the_promised_p99_replaces_the_baselines,
-          a_stalled_client_blames_no_server, a_restart_fails_only_where_it_is_forbidden)
+          stalls_that_the_baseline_has_too_are_normal, normal_service_begins_with_a_normal_second,
+          one_normal_window_leaves_nothing_undecided, a_stated_load_that_was_stopped_is_not_judged,
+          a_promise_can_be_missed_before_any_fault, a_short_run_proves_nothing,
+          the_promised_p99_replaces_the_baselines, a_stalled_client_blames_no_server,
+          a_restart_fails_only_where_it_is_forbidden)
