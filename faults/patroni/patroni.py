@@ -2,8 +2,7 @@
 """Reads a running Patroni's configuration with Patroni's own code, and calls its REST API.
 
 patroni.sh starts it with the arguments PID DATA ACTION [ARGUMENT...] and the process's environment
-on descriptor 3. It exits with 10 if DATA is not that Patroni's data directory, and so does the action
-"roles" if nothing depends on the role.
+on descriptor 3. It exits with 10 if DATA is not that Patroni's data directory.
 """
 import base64
 import contextlib
@@ -86,14 +85,6 @@ class Patroni:
             return [self.path] if self.path else []
         paths = [os.path.join(self.path, name) for name in sorted(os.listdir(self.path))]
         return [path for path in paths if path.endswith((".yml", ".yaml")) and os.path.isfile(path)]
-
-    def mentions_roles(self, data: str) -> bool:
-        """A search of the text, because importing Patroni takes a second."""
-        texts = [os.fsencode(os.getenv("PATRONI_CONFIGURATION", ""))]
-        for path in self.files() + [os.path.join(data, "patroni.dynamic.json")]:
-            with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
-                texts.append(file.read())
-        return any(re.search(rb"(parameters|pg_hba|pg_ident|pg_hosts)_(primary|replica)", text) for text in texts)
 
     def section(self, role: str) -> Dict[str, Any]:
         """The section postgresql in that role. Before Patroni 5, it is the same in all roles."""
@@ -417,12 +408,10 @@ ACTIONS = {"describe": describe, "request": request, "superuser": superuser, "ap
            "set-hba": set_hba, "wake": wake, "reload": reload, "rewind-logins": rewind_logins, "roles": roles}
 
 
-def load(pid: int, data: str, action: str) -> Patroni:
+def load(pid: int) -> Patroni:
     """A parser's message may quote a line with a password, so only its position is reported."""
     try:
         patroni = Patroni(pid)
-        if action == "roles" and not patroni.mentions_roles(data):
-            sys.exit(10)
         patroni.load()
         return patroni
     except (OSError, ImportError) as error:
@@ -435,7 +424,7 @@ def load(pid: int, data: str, action: str) -> Patroni:
 
 def main(pid: str, data: str, action: str, *arguments: str) -> None:
     logging.disable(logging.CRITICAL)
-    patroni = load(int(pid), data, action)
+    patroni = load(int(pid))
     if not patroni.manages(data):
         sys.exit(10)
     ACTIONS[action](patroni, *arguments)

@@ -14,6 +14,7 @@
 #include "faults/patroni/patroni_change.h"
 #include "faults/patroni/patroni_edit.h"
 #include "faults/patroni/patroni_keys.h"
+#include "faults/patroni/patroni_roles.h"
 #include "faults/patroni/patroni_scripts.h"
 #include "lib/base/clock.h"
 #include "lib/base/owned.h"
@@ -101,7 +102,10 @@ static enum status read_roles(const struct managed_node *node, int64_t deadline_
                               json_t **ret_roles, struct error *err)
 {
     struct error why = {0};
-    enum status status = run_action(node, "roles", deadline_ns, ret_roles, &why);
+    enum status status =
+        node->data_directory == NULL || patroni_may_have_roles(node->data_directory)
+            ? run_action(node, "roles", deadline_ns, ret_roles, &why)
+            : STATUS_NOT_FOUND;
 
     if (status == STATUS_NOT_FOUND)
         *ret_roles = json_pack("{s:{}, s:{}}", "settings", "files");
