@@ -197,6 +197,8 @@ static enum status dry_run(struct certification *self, size_t index, struct dry_
 
     TRY(runs->prepare(runs->argument, self->sequence.planned[index].scenario, &options, err));
     options.risk_all_data = true; /* a finished run may have had that option */
+    options.members_sound = true; /* the preview has the findings of doctor */
+    options.known = self->facts;
     options.backed_up = self->sequence.archive.backed_up;
     options.folder = state_path(&self->state, CERTIFICATE_RUNS "/.preflight");
     mkdir(self->sequence.folder, 0700); /* a failure shows in the next step */
@@ -504,6 +506,7 @@ static enum status conduct(struct certification *self, struct certificate *ret_c
     TRY(recall_archive(self, err));
     TRY(examine(self, err));
     self->first_facts = self->facts;
+    self->sequence.members_sound = verdict_objections(self->arena, &self->entries).count == 0;
     if (self->state.upgrading)
         TRY(set_aside_outdated(self, err));
     leave_out(self);

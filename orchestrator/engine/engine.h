@@ -12,6 +12,7 @@
 #include "orchestrator/scenario/scenario.h"
 #include "topologies/topology.h"
 
+struct facts;
 struct result;
 
 struct engine_options {
@@ -34,7 +35,9 @@ struct engine_options {
     size_t position, count; /* among several runs, from 1; count 0: a single run */
     bool quiet;             /* no report on stdout: a run among several */
     const char *damage;     /* what a check of an earlier run among several has found, or NULL */
-    bool backed_up;         /* an earlier run among several has taken the one base backup */
+    bool members_sound;     /* `doctor` has just compared the members, and found no error */
+    const struct facts *known; /* of a dry run: the servers need not be asked again; or NULL */
+    bool backed_up;            /* an earlier run among several has taken the one base backup */
     int64_t *kept_table_bytes; /* of the load, for the next run; 0: none yet. NULL: it is dropped */
     /* Gets the result before the reports are written, and may overrule it. May be NULL. */
     void (*take_result)(void *argument, struct result *result);

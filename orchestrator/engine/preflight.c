@@ -454,6 +454,17 @@ static void describe_cluster(const struct inspection *inspection)
                      error.message);
 }
 
+static void ask_servers(const struct inspection *inspection)
+{
+    const struct facts *known = inspection->engine->options->known;
+    struct facts *facts = inspection->facts;
+
+    for (size_t i = 0; known != NULL && i < facts->topology->node_count; i++)
+        if (known->nodes[i].facts[FACT_SERVER].state == FACT_KNOWN)
+            facts->nodes[i].facts[FACT_SERVER] = known->nodes[i].facts[FACT_SERVER];
+    facts_ask_servers(facts);
+}
+
 enum status preflight_run(struct engine *engine, struct error *err)
 {
     struct arena *arena = engine->arena;
@@ -474,7 +485,7 @@ enum status preflight_run(struct engine *engine, struct error *err)
     check_plan(&inspection);
     check_zone(&inspection);
     check_failover(&inspection);
-    facts_ask_servers(inspection.facts);
+    ask_servers(&inspection);
     TRY(check_production(&inspection, err));
     journal_sizes(&inspection);
     engine->preflight.capacity = capacity_of(inspection.facts, engine->scenario);

@@ -85,6 +85,7 @@ enum status sequence_run_next(struct sequence *sequence, const struct sequence_o
     own.count = sequence->wanted;
     own.backed_up = sequence->archive.backed_up;
     own.damage = part_damage(sequence->arena, sequence->parts, sequence->count);
+    own.members_sound = sequence->members_sound;
     own.kept_table_bytes = own.certifying ? &sequence->kept_table_bytes : NULL;
     own.delay_ms = planned->delay_ms;
     if (status == STATUS_OK)

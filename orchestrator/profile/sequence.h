@@ -17,6 +17,7 @@
 
 struct sequence {
     struct archive_span archive; /* of a loaded one, only the report */
+    bool members_sound;          /* as in struct engine_options */
     int64_t kept_table_bytes;    /* of the load in a certification, which must drop it; or 0 */
     struct arena *arena;
     const char *name, *title, *folder;  /* title may be NULL */

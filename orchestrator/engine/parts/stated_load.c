@@ -275,6 +275,14 @@ static bool all_answered(void *argument)
     return true;
 }
 
+/* A poll that is open already may have begun too early. */
+static enum status poll_now(struct engine *engine, struct error *err)
+{
+    TRY(cluster_wait(engine->cluster, all_answered, engine, INT64_MAX, err));
+    poll_nodes(engine);
+    return cluster_wait(engine->cluster, all_answered, engine, INT64_MAX, err);
+}
+
 /* Returns when its table is filled. */
 static enum status start_generator(struct engine *engine, struct error *err)
 {
@@ -302,14 +310,13 @@ static enum status stated_load_begin(struct engine *engine, struct error *err)
     if (!self->measured && !self->queue_max.known)
         return STATUS_OK;
     self->polls = arena_array(engine->arena, engine->topology->node_count, sizeof *self->polls);
-    poll_nodes(engine);
-    TRY(cluster_wait(engine->cluster, all_answered, engine, INT64_MAX, err));
+    TRY(poll_now(engine, err));
     self->timer = loop_every(cluster_loop(engine->cluster), POLL_MS, poll_nodes, engine);
     if (!self->measured)
         return STATUS_OK;
     if (self->generator != NULL && self->guard == NULL)
         TRY(start_generator(engine, err));
-    TRY(cluster_pause(engine->cluster, LOAD_RAMP_MS, err));
+    TRY(poll_now(engine, err));
     self->backlog.totals = (struct backlog_totals){0}; /* building the table was not the load */
     self->backlog.peak_bytes = 0;
     stated_load_sample(engine);

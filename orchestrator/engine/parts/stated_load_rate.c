@@ -2,7 +2,8 @@
 /*
  * Is the stated load reached? That is judged before the method, after a wait for a backlog, and
  * before each step that meets a healthy cluster. The last 8 s count; if they fall short, the last
- * 30 s may make up for it, since writes come in bursts and stall at the end of a checkpoint.
+ * 30 s may make up for it, since writes come in bursts and stall at the end of a checkpoint. A load
+ * that has its full WAL rate from the start needs only 3 s.
  */
 #include <math.h>
 #include <sys/param.h>
@@ -11,10 +12,12 @@
 #include "orchestrator/engine/parts/stated_load.h"
 #include "orchestrator/engine/parts/user_loads.h"
 
-enum { POLL_MS = 500, CALL_MS = 10000, PATIENCE_MS = 30000 };
+enum { POLL_MS = 100, CALL_MS = 10000, PATIENCE_MS = 30000 };
 enum { SHORT_S = 8, LONG_S = 30, AFTER_STEP_S = 5 /* is enough after an earlier step */ };
 
-static const double reached_share = 0.85;
+enum { FULL_RATE_S = 3 };
+
+static const double reached_share = 0.85, full_share = 0.97;
 
 struct measurement {
     double seconds, wal_rate;
@@ -130,6 +133,19 @@ static struct measurement measure(struct engine *engine, int64_t since_ns)
     return recent.problem != NULL && longer.problem == NULL ? longer : recent;
 }
 
+/* The random starts of pgbench need the whole time. */
+static bool is_decided(struct engine *engine, struct measurement measured, double seconds)
+{
+    double stated = (double) engine->topology->load.wal_rate;
+
+    EACH_USER_LOAD (load, engine)
+        if (user_load_rate(load) > 0)
+            stated = 0;
+    if (stated > 0 && measured.wal_rate >= full_share * stated)
+        seconds = FULL_RATE_S;
+    return measured.problem == NULL && measured.seconds >= seconds;
+}
+
 static enum load_source source_of(const struct engine *engine)
 {
     if (stated_load_of(engine)->generator != NULL)
@@ -205,7 +221,7 @@ enum status stated_load_await(struct engine *engine, struct error *err)
         return STATUS_OK;
     progress_activity(engine->progress, "measuring the load");
     while (self->guard == NULL && !deadline_passed(deadline_ns) &&
-           (self->backlog.totals.seconds < SHORT_S || measure(engine, 0).problem != NULL))
+           !is_decided(engine, measure(engine, 0), SHORT_S))
         TRY(cluster_pause(engine->cluster, POLL_MS, err));
     struct measurement measured = measure(engine, 0);
     TRY(check_generator(engine, &measured.problem, err));
@@ -291,7 +307,7 @@ bool stated_load_delays(const struct step_run *run, const struct ha_state *state
     int64_t since_ns =
         acted_ns == 0 ? 0 : MAX(acted_ns, self->disturbed_ns) + LOAD_RAMP_MS * NS_PER_MS;
     const struct measurement measured = measure(engine, since_ns);
-    if ((measured.seconds < AFTER_STEP_S || measured.problem != NULL) && may_be_delayed(run) &&
+    if (!is_decided(engine, measured, AFTER_STEP_S) && may_be_delayed(run) &&
         !deadline_passed(run->started_ns + PATIENCE_MS * NS_PER_MS))
         return true;
     judge_step(run, measured);

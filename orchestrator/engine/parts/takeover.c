@@ -78,8 +78,8 @@ static void takeover_check(struct engine *engine, struct facts *facts)
     const struct audit_findings slots = audit_preflight(facts, FACT_APPLICATION);
     EACH (finding, slots)
         preflight_warn(engine, finding->rule->id, NULL, finding->text, finding->fix);
-    if (!takeover_is_checked(engine) && !scenario_may_fail_over(engine->scenario) &&
-        !erases(engine->scenario))
+    if (!takeover_is_checked(engine) && !erases(engine->scenario) &&
+        (!scenario_may_fail_over(engine->scenario) || engine->options->members_sound))
         return;
     const struct postgres_preflight_reply *server = facts_preflight(facts, facts->state.primary);
     state_of(engine)->archives = server != NULL && wal_is_archived(server);

@@ -117,7 +117,8 @@ void service_watch(struct engine *engine)
         self->service.watched_ns = now.at_ns;
 }
 
-static bool is_normal(const struct engine *engine)
+/* With `so_far`, a service that has never been poor need not last for a whole window. */
+static bool is_normal(const struct engine *engine, bool so_far)
 {
     OWNED_ARENA struct arena *arena = arena_new();
     const struct workload_run *self = workload_of(engine);
@@ -130,31 +131,38 @@ static bool is_normal(const struct engine *engine)
                                    marks[count - 1].at_ns};
     const struct service_limits limits = {.rate = least_rate(engine),
                                           .p99_ns = p99_limit_ns(engine)};
-    return poor_time_of_marks(marks, count, watched, limits).normal_ns >= WINDOW_MS * NS_PER_MS &&
+    int64_t needed_ns = so_far ? MIN(WINDOW_MS * NS_PER_MS, watched.until_ns - watched.from_ns)
+                               : WINDOW_MS * NS_PER_MS;
+    return poor_time_of_marks(marks, count, watched, limits).normal_ns >= needed_ns &&
            (self->service.since_ns == 0 ||
             stated_load_return(arena, engine, self->service.since_ns, promised_share(engine))
                     .shortfall == NULL);
 }
 
-static enum status await_normal(struct engine *engine, int64_t more_ms, const char *activity,
-                                struct error *err)
+static enum status await_normal(struct engine *engine, int64_t more_ms, bool so_far,
+                                const char *activity, struct error *err)
 {
     const struct service_promise *promise = &engine->topology->service;
     int64_t deadline_ns = deadline_in_ms(
         (promise->stated != NULL ? promise->within_ms : SERVICE_WITHIN_MS) + more_ms);
 
-    while (!is_normal(engine) && !deadline_passed(deadline_ns) && !engine_aborted(engine)) {
+    while (!is_normal(engine, so_far) && !deadline_passed(deadline_ns) && !engine_aborted(engine)) {
         progress_activity(engine->progress, activity);
         TRY(cluster_pause(engine->cluster, POLL_MS, err));
     }
     return STATUS_OK;
 }
 
+/* After a fault, a whole window must be normal anyway, so this only finds out what is to blame. */
 enum status service_try_promise(struct engine *engine, struct error *err)
 {
+    bool has_fault = false;
+
+    for (size_t i = 0; i < engine->scenario->step_count; i++)
+        has_fault |= engine->scenario->steps[i].kind != STEP_PAUSE;
     if (engine->topology->service.stated == NULL || engine->options->watching)
         return STATUS_OK;
-    return await_normal(engine, WINDOW_MS, "trying the promised service", err);
+    return await_normal(engine, WINDOW_MS, has_fault, "trying the promised service", err);
 }
 
 /* The second window decides a service that was normal once, and is poor again. */
@@ -165,7 +173,7 @@ enum status service_await(struct engine *engine, struct error *err)
     if (self->service.since_ns == 0)
         return STATUS_OK;
     if (engine->topology->service.stated != NULL || engine->options->certifying)
-        TRY(await_normal(engine, INT64_C(2) * WINDOW_MS, "waiting for normal service", err));
+        TRY(await_normal(engine, INT64_C(2) * WINDOW_MS, false, "waiting for normal service", err));
     const struct event_load_return load =
         stated_load_return(engine->arena, engine, self->service.since_ns, promised_share(engine));
     if (engine->topology->load.stated && stated_load_is_measured(engine))

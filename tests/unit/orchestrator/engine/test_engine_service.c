@@ -107,12 +107,13 @@ START_TEST(a_promise_is_tried_before_the_fault)
 {
     sim_prepare(SERVICE, SHORT_FAULT);
     ASSERT_PASSES();
-    ASSERT_ABOUT(ms_between("load.start", "fault.inject"), 10400);
+    ASSERT_ABOUT(ms_between("load.start", "fault.inject"), 1200);
     sim_prepare(PROMISE("service: { p99: 1ms, within: 5s }"), SHORT_FAULT);
     sim.late_ms = 2;
     SIM_RULE(.method = "fault.inject", .then = answer_at_once, .after_ms = 1);
     ASSERT_RUN(EXIT_FAIL, "a p99 of 1 ms was missed before any fault");
     ASSERT_EVENTS(1, "fault.injected", "{}");
+    ck_assert_int_ge(ms_between("load.start", "fault.inject"), 15000);
 }
 END_TEST
 
