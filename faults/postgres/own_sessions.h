@@ -10,8 +10,8 @@
 /* Those of the workload, and the clients of a fault, which are named after its uid. */
 #define IS_LOAD_SESSION " application_name ~ '^ordeal(-load| [a-z0-9-]+)$'"
 
-#define SESSIONS_PARAM                                                                             \
-    DEFAULT(CHOICE, sessions, "all", .choices = "all|ordeal",                                      \
+#define SESSIONS_PARAM(unless_given)                                                               \
+    DEFAULT(CHOICE, sessions, unless_given, .choices = "all|ordeal",                               \
             .help = "ordeal: only the sessions of Ordeal's workload and stress workloads, and "    \
                     "none of the application's")
 

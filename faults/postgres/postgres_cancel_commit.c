@@ -18,7 +18,7 @@ PARAMS(
             "cancel: the commit returns with a warning; terminate: the client loses its session"),
     DEFAULT(DURATION, every, "2ms", .minimum = 1, .maximum = PAUSE_MAX_MS,
             .help = "interval between checks for waiting sessions"),
-    SESSIONS_PARAM, STORM_TARGET_PARAMS);
+    SESSIONS_PARAM("ordeal"), STORM_TARGET_PARAMS);
 
 enum figure { STRUCK, WAITING, FIGURES };
 

@@ -46,7 +46,7 @@ PARAMS(
     DEFAULT(BOOLEAN, workload, "no",
             .help = "include the sessions of Ordeal's workload; its control and sampling sessions "
                     "are always excluded"),
-    SESSIONS_PARAM);
+    SESSIONS_PARAM("all"));
 
 /* The result of the query `choose`. A session is [pid, its start, the start of its statement]. */
 STRUCT(chosen, REQUIRED(INT, matching), REQUIRED(BITS(62), held), REQUIRED(VALUE_LIST, sessions));

@@ -29,7 +29,7 @@ inject 4 archive.command --target n1 --for 9s --with kind=cut
 says 'n3: archive.command affects /mnt'
 
 policy n3 "protected: [$pg_data]"
-inject 4 postgres.cancel-commit --target c1 --for 9s --risk-all-data
+inject 4 postgres.cancel-commit --target c1 --for 9s --with sessions=all --risk-all-data
 says "n3: postgres.cancel-commit affects $pg_data"
 
 policy n3 ''

@@ -304,7 +304,7 @@ START_TEST(commits_are_cancelled)
                      STATUS_OK);
     ck_assert_int_eq(ask("SELECT pg_reload_conf()::int"), 1);
     fault = fault_find("postgres.cancel-commit");
-    OWNED_JSON json_t *record = begin("{}");
+    OWNED_JSON json_t *record = begin("{'sessions': 'all'}");
     for (int i = 0; i < 3; i++) /* each would wait for ever */
         ck_assert_int_eq(pg_query(admin, "SELECT pg_logical_emit_message(true, 'x', 'y')",
                                   deadline_in_ms(WAIT_MS), NULL, NULL),
@@ -315,7 +315,7 @@ START_TEST(commits_are_cancelled)
 }
 END_TEST
 
-START_TEST(the_commits_of_the_application_keep_waiting_if_asked)
+START_TEST(the_commits_of_the_application_keep_waiting)
 {
     static const char commit[] = "SELECT pg_logical_emit_message(true, 'x', 'y')";
     OWNED_PG PGconn *application = throwaway_connect(&server);
@@ -323,7 +323,7 @@ START_TEST(the_commits_of_the_application_keep_waiting_if_asked)
     say("ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
     say("SELECT pg_reload_conf()");
     fault = fault_find("postgres.cancel-commit");
-    OWNED_JSON json_t *record = begin("{'sessions': 'ordeal'}");
+    OWNED_JSON json_t *record = begin("{}");
     ck_assert_int_eq(PQsendQuery(application, commit), 1);
     expect_settled(record, EFFECT_PARTIAL);
     say("SET application_name = 'ordeal-load'");
@@ -356,7 +356,7 @@ int main(void)
                                   checkpoints_come_often,
                                   a_transaction_stays_open,
                                   commits_are_cancelled,
-                                  the_commits_of_the_application_keep_waiting_if_asked};
+                                  the_commits_of_the_application_keep_waiting};
 
     return run_suite_unless(throwaway_isolate(), "postgres stresses", 60, setup, teardown, tests,
                             countof(tests));

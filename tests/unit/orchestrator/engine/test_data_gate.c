@@ -317,7 +317,8 @@ static void prepare_broken(const char *scenario)
 START_TEST(an_optional_fault_without_consent_is_skipped)
 {
     prepare_broken(METHOD_OF(FREEZE_STANDBY(
-        "for: 1s") ", { fault: postgres.cancel-commit, target: c1, for: 9s, optional: yes }"));
+        "for: 1s") ", { fault: postgres.cancel-commit, target: c1, for: 9s, optional: yes,"
+                   " with: { sessions: all } }"));
     ASSERT_RUN(EXIT_PASS, "skipped: n2: not listed");
     ck_assert_int_eq(injections_of("postgres.cancel-commit"), 0);
 }
@@ -329,6 +330,7 @@ static const char *worst_params(const struct fault *fault)
 {
     static const char *const worst[][2] = {{"node.torn-write", "irreparable: yes"},
                                            {"postgres.locks", "table: app.orders"},
+                                           {"postgres.cancel-commit", "sessions: all"},
                                            {"postgres.settings", "settings: fsync=off"},
                                            {"patroni.config", "settings: synchronous_mode=false"},
                                            {"archive.command", "kind: cut"},
