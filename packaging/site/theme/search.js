@@ -59,7 +59,10 @@ function result(page, hits) {
 }
 
 function show() {
-    const hits = search(field.value);
+    // A name such as `accept-until` consists of common words, so its exact matches come first.
+    const wanted = field.value.trim();
+    const isExact = (hit) => /\w[-.]\w/.test(wanted) && entries.get(hit.ref).text.includes(wanted);
+    const hits = search(wanted).sort((a, b) => isExact(b) - isExact(a));
     const pages = hits.filter((hit) => !hit.ref.includes("#"));
     document.getElementById("results").replaceChildren(...pages.map((page) => result(page, hits)));
     document.getElementById("status").textContent = field.value.trim() === "" ? "Enter a word." :
