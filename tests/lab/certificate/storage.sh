@@ -25,7 +25,7 @@ case_patroni() {
     says 'needs +another healthy member'
     says 'caution +puts all data at risk'
     certify_storage 0 --without hung-drive
-    says 'flushes, which is optional .*needs --risk-all-data'
+    said 'flushes, which is optional .*needs --risk-all-data'
     states 's["flushes"]["verdict"] == s["disk-hung"]["verdict"] == "left-out"'
     certify_storage 1 --risk-all-data
     says "only Ordeal's undo ended the outage"
