@@ -442,8 +442,14 @@ void param_help(const struct param *params, struct buffer *text)
         else if (param->fallback != NULL)
             buffer_printf(&words, "default %s. ", param->fallback);
         buffer_puts(&words, param->help);
-        if (param->type == PARAM_CHOICE)
-            buffer_printf(&words, " (%s)", param->choices);
+        for (const char *at = param->type == PARAM_CHOICE ? param->choices : ""; *at != '\0';) {
+            int length = (int) strcspn(at, "|");
+            bool is_last = at[length] == '\0';
+
+            buffer_printf(&words, " %s%.*s%s", at == param->choices ? "(" : "", length, at,
+                          is_last ? ")" : ",");
+            at += length + !is_last;
+        }
         buffer_printf(text, "  %-14s %-11s ", param->name, param_type_name(param->type));
         wrap_text(text, buffer_text(&words), 29, 100);
     }
