@@ -11,13 +11,14 @@ inject() { expect "$1" "$ordeal" inject "${@:2}" -t "$topology"; } # CODE ARGUME
 
 lab_up -t topologies/lab-archive.yaml
 policy n3 'faults: [process.*, network.*]'
-inject 4 postgres.cancel-commit --target c1 --for 9s
+inject 4 postgres.cancel-commit --target c1 --for 9s --with sessions=all
 says 'n3: the policy of this node does not allow postgres.cancel-commit'
 inject 4 postgres.connect-storm --target c1 --for 3s --with 'query=SELECT 2'
 says 'n3: the policy'
-expect 4 "$ordeal" run cancelled-commits -t "$topology" -o "$work/run"
+sed 's/sessions: ordeal/sessions: all/' scenarios/cancelled-commits.yaml >"$work/cancel.yaml"
+expect 4 "$ordeal" run "$work/cancel.yaml" -t "$topology" -o "$work/run"
 says 'n3: step .* affects this node'
-expect 0 "$ordeal" plan cancelled-commits -t "$topology"
+expect 0 "$ordeal" plan "$work/cancel.yaml" -t "$topology"
 says '^cannot +step .* affects n3'
 
 policy n3 'longest: 2s'
