@@ -42,7 +42,7 @@ static bool file_may_mention(char *text, const char *path)
         return true;
     OWNED_FD int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     ssize_t length = fd < 0 ? -1 : read(fd, text, TEXT_MAX - 1);
-    if (length < info.st_size || length == TEXT_MAX - 1)
+    if (length < 0 || length < info.st_size || length == TEXT_MAX - 1)
         return true;
     text[length] = '\0';
     return mentions_roles(text, (size_t) length);

@@ -33,10 +33,10 @@ struct engine_options {
     bool json;              /* the report goes to stdout as one object */
     bool verbose;           /* the whole event log goes to stderr */
     size_t position, count; /* among several runs, from 1; count 0: a single run */
-    bool quiet;             /* no report on stdout: a run among several */
     const char *damage;     /* what a check of an earlier run among several has found, or NULL */
-    bool members_sound;     /* `doctor` has just compared the members, and found no error */
     const struct facts *known; /* of a dry run: the servers need not be asked again; or NULL */
+    bool quiet;                /* no report on stdout: a run among several */
+    bool members_sound;        /* `doctor` has just compared the members, and found no error */
     bool backed_up;            /* an earlier run among several has taken the one base backup */
     int64_t *kept_table_bytes; /* of the load, for the next run; 0: none yet. NULL: it is dropped */
     /* Gets the result before the reports are written, and may overrule it. May be NULL. */
