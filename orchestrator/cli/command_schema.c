@@ -9,9 +9,10 @@
 #include "lib/data/yaml_schema.h"
 #include "orchestrator/cli/command.h"
 #include "orchestrator/cli/files.h"
+#include "orchestrator/cli/help_layout.h"
 #include "orchestrator/input/kinds.h"
 
-enum { HELP_COLUMN = 26, WIDTH = 100 };
+enum { HELP_COLUMN = 26 };
 
 /* The words of a choice, at any depth of alternatives, or NULL. */
 static json_t *choices_of(const json_t *schema)
@@ -49,7 +50,7 @@ static void put_key(struct buffer *text, const json_t *mapping, const char *key,
                       json_string_value(json_array_get(choices, i)),
                       i + 1 == json_array_size(choices) ? ")" : "");
     buffer_printf(text, "%*s%-*s ", indent, "", HELP_COLUMN - indent - 1, key);
-    wrap_text(text, buffer_text(&words), HELP_COLUMN, WIDTH);
+    wrap_text(text, buffer_text(&words), HELP_COLUMN, help_width());
 }
 
 /* `ordeal checks` has the keys below `checks`. "<<" is YAML's merge key. */
