@@ -120,7 +120,7 @@ START_TEST(the_outages_of_a_full_volume_count_together)
 {
     plant("disk.fill", false, 9000);
     set_in_step("until-failover", json_true());
-    run_fail(run, &(struct run_failure){7200, 8700});
+    run_fail(run, &(struct run_failure){.from_ms = 7200, .until_ms = 8700});
     expect_entry(ENTRY_PASSED, 0);
     run_param(run, "failover-time", "max", 2500);
     expect_words(expect_entry(ENTRY_FAILED, 0).reason, "2 outages add up to more than 3 s");
