@@ -57,5 +57,5 @@ case_from() { # RELEASE NUMBER-KEPT CHANGED-SCENARIO...
     expect 0 "$ordeal" lab down --name "$lab"
 }
 
-run_cases from:d7835ebb:11 from:66b9e31f:8:memory-to-swap \
+run_cases from:0cf68f15:11 from:d7835ebb:11 from:66b9e31f:8:memory-to-swap \
     from:85985b58:6:memory-to-swap:multixact-sessions:connect-storm-fixed-rate -- "${@:2}"

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: MIT
 # shellcheck shell=bash disable=SC2154,SC2034
 # For tests against earlier releases, which are built from the history; sourced after lab.sh.
-releases=(a5febb8 6f6187e4 1db0f6c6 c409a125 85985b58 66b9e31f d7835ebb)
+releases=(a5febb8 6f6187e4 1db0f6c6 c409a125 85985b58 66b9e31f d7835ebb 0cf68f15)
 # shellcheck disable=SC2034 # for the tests
 releases_from_1_0=("${releases[@]:2}")
 release_cache=${RELEASE_CACHE:-/var/cache/ordeal/releases}

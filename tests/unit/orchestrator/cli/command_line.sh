@@ -20,7 +20,7 @@ expect() { # CODE TEXT ARGUMENT...: exit code and a text in the output
 
 expect 64 'usage: ordeal COMMAND'
 expect 0 'not recovered' help --all
-expect 0 'ordeal 1.5.0+' --version
+expect 0 'ordeal 1.6.0+' --version
 expect 64 'Did you mean "ordeal run"' rnu
 expect 64 'lists the commands' qqqqqqqq
 expect 0 'usage: ordeal COMMAND' help
