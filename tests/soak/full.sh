@@ -1,18 +1,22 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # The whole profile full passes on the lab recommended, at the first attempt and without a waiver.
+# It does an application no harm (tests/support/bystander.sh).
 #
 # usage: tests/soak/full.sh BUILD DIRECTORY      a new directory for the certificate
 . tests/support/lab.sh "$1" "t-full-$$"
 . tests/support/certificate.sh
 . tests/support/consumers.sh
+. tests/support/bystander.sh
 certificate=$2
 command -v wal-g >/dev/null || skip "WAL-G is not installed: docs/wal-g.md"
 
-lab_up -t recommended
+bystander_begin topologies/lab-recommended.yaml
+began=$SECONDS
 certify 0 --profile full
 cat "$work/out"
-echo "table: certified after $SECONDS s"
+echo "table: certified after $((SECONDS - began)) s"
+bystander_end
 
 ! grep '^resuming;' "$work/err" || fail "the certification was resumed"
 states 'not c["unfinished"] and not c["nearly_idle"]'
