@@ -26,6 +26,12 @@
 
 enum { TEXT_MAX = 1024 * 1024, VARIABLES_MAX = 16 };
 
+/*
+ * Other services run as nobody too, and /proc shows a process's private files to each one with the
+ * same user and primary group. So a load gets a group ID that Debian and systemd never assign.
+ */
+enum { NOBODY = 65534, PRIVATE_GROUP = 65533 };
+
 /* --- the user --------------------------------------------------------------------------------- */
 
 static enum status find_account(struct launch *launch, const struct policy *policy,
@@ -282,6 +288,7 @@ enum status launch_start(const struct launch *launch, const char *route,
                     : pgbench_argv(arena, launch->program, spec->pgbench, launch->target.database),
         .env = environment(arena, launch, route),
         .user = launch->account,
+        .group = launch->uid == NOBODY ? PRIVATE_GROUP : 0,
         .directory = HOME,
         .inherit_output = true};
 

@@ -145,8 +145,9 @@ static void child_identity(const struct child_plan *plan)
         (void) own_oom_score_set(0);
     if (spec->cgroup != NULL && cgroup_join(spec->cgroup, getpid(), NULL) != STATUS_OK)
         child_fails(plan, "could not join the cgroup");
-    if (plan->change_user && (initgroups(spec->user, plan->gid) != 0 || setgid(plan->gid) != 0 ||
-                              setuid(plan->uid) != 0))
+    if (plan->change_user &&
+        (initgroups(spec->user, plan->gid) != 0 ||
+         setgid(spec->group != 0 ? spec->group : plan->gid) != 0 || setuid(plan->uid) != 0))
         child_fails(plan, "could not change the user");
     if (spec->sandbox != NULL && !sandbox_enter(spec->sandbox, spec->container))
         child_fails(plan, "could not build the sandbox");

@@ -27,6 +27,7 @@ struct process_spec {
     const char *const *argv; /* NULL-terminated; argv[0] is looked up in PATH */
     const char *const *env;  /* NULL-terminated "NAME=value" additions, or NULL */
     const char *user;        /* run as this user and its groups with its HOME, or NULL */
+    gid_t group;             /* not 0: its primary group; the user's own becomes supplementary */
     const char *directory;   /* working directory, or NULL for "/" */
     const char *cgroup;      /* group to join in every hierarchy (lib/os/cgroup.h), or NULL */
     const char *input;       /* text for stdin, or NULL for /dev/null */

@@ -46,6 +46,14 @@ start_in_background() { # NAME: until the method has begun
     orchestrator=$!
     until_ok 60 grep -qsF '"event":"step.start"' "$run/journal.ndjson"
     load_runs || fail "no load runs as nobody"
+    password_is_private
+}
+
+password_is_private() {
+    local file
+    file=/proc/$(on c1 pgrep -ou nobody)/root/dev/shm/load/.pgpass
+    on c1 test -s "$file" || fail "the load has no password file"
+    ! on c1 setpriv --reuid nobody --regid nogroup --init-groups test -r "$file" || fail "another process of nobody can read the password"
 }
 
 ends_with() { # EXIT_CODE
