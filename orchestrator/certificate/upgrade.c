@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "faults/fault.h"
 #include "lib/base/owned.h"
 #include "lib/data/json.h"
 #include "orchestrator/scenario/scenario_reading.h"
@@ -42,17 +43,20 @@ enum status upgrade_find_runs(struct sequence *sequence, struct error *err)
     return STATUS_OK;
 }
 
+/* A parameter that an earlier release lacked gets its default. Shares depend on the server. */
 static json_t *comparable_step(struct values step)
 {
     json_t *copy = values_json(step);
 
-    if (values_has(step, "shares")) {
-        json_t *with = values_member_json(step, "with");
-
-        EACH_KEY (name, values_in(step, "shares"))
-            json_object_del(with, name);
-        json_object_set_new(copy, "with", with);
-    }
+    if (!values_has(step, "fault") || !values_has(step, "with"))
+        return copy;
+    const struct fault *fault = fault_find(values_text(step, "fault"));
+    json_t *with = values_member_json(step, "with");
+    if (fault != NULL) /* invalid parameters stay as they are, and so differ */
+        (void) param_complete(fault->params, with, &(struct error){0});
+    EACH_KEY (name, values_in(step, "shares"))
+        json_object_del(with, name);
+    json_object_set_new(copy, "with", with);
     return copy;
 }
 
