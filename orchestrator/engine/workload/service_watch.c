@@ -165,15 +165,20 @@ enum status service_try_promise(struct engine *engine, struct error *err)
     return await_normal(engine, WINDOW_MS, has_fault, "trying the promised service", err);
 }
 
-/* The second window decides a service that was normal once, and is poor again. */
+/*
+ * The second window decides a service that was normal once, and is poor again. Without a promise
+ * no check judges it, so a certification waits only to measure a service that has been poor.
+ */
 enum status service_await(struct engine *engine, struct error *err)
 {
     const struct workload_run *self = workload_of(engine);
+    bool promised = engine->topology->service.stated != NULL;
 
     if (self->service.since_ns == 0)
         return STATUS_OK;
-    if (engine->topology->service.stated != NULL || engine->options->certifying)
-        TRY(await_normal(engine, INT64_C(2) * WINDOW_MS, false, "waiting for normal service", err));
+    if (promised || engine->options->certifying)
+        TRY(await_normal(engine, INT64_C(2) * WINDOW_MS, !promised, "waiting for normal service",
+                         err));
     const struct event_load_return load =
         stated_load_return(engine->arena, engine, self->service.since_ns, promised_share(engine));
     if (engine->topology->load.stated && stated_load_is_measured(engine))

@@ -86,6 +86,22 @@ static void change_pace(void *)
     sim.slowed = !sim.slowed;
 }
 
+START_TEST(a_certification_waits_only_for_a_service_that_was_poor)
+{
+    for (int poor = 0; poor < 2; poor++) {
+        sim_prepare("", SHORT_FAULT);
+        sim_run.options.certifying = true;
+        SIM_RULE(.method = poor ? "fault.inject" : NULL, .then = change_pace, .after_ms = 100);
+        SIM_RULE(.method = poor ? "fault.undo" : NULL, .then = change_pace, .after_ms = 3000);
+        ASSERT_PASSES();
+        if (poor)
+            ck_assert_int_ge(ms_between("fault.undone", "load.end"), 12000);
+        else
+            ASSERT_ABOUT(ms_between("calm.end", "load.end"), 0);
+    }
+}
+END_TEST
+
 static void answer_at_once(void *)
 {
     sim.late_ms = 0;
@@ -251,8 +267,9 @@ END_TEST
 
 TEST_MAIN("service", 60, NULL, sim_remove, the_undo_does_not_save_the_promise,
           a_tight_policy_matters_only_if_commits_stop, a_stress_ends_when_commits_flow,
-          only_a_promise_prolongs_the_load, a_slow_start_does_not_end_the_wait_early,
-          a_promise_is_tried_before_the_fault, two_slow_seconds_prolong_the_wait,
+          only_a_promise_prolongs_the_load, a_certification_waits_only_for_a_service_that_was_poor,
+          a_slow_start_does_not_end_the_wait_early, a_promise_is_tried_before_the_fault,
+          two_slow_seconds_prolong_the_wait,
           the_measurement_ends_before_a_rebuilt_member_is_examined,
           logins_that_fail_prolong_a_stress, the_stated_load_must_return_too,
           only_a_promised_login_rate_can_fail, a_run_without_a_fault_judges_the_promise,
