@@ -380,9 +380,9 @@ START_TEST(prepare_and_an_undo_without_inject_change_nothing)
 END_TEST
 
 /* An instant has no end: what it did is still seen after its (empty) undo. */
-static enum effect effect_after_undo(const struct fault *fault)
+static enum effect effect_after_undo(const struct fault *fault, const json_t *record)
 {
-    bool returns_files = fault->undone_last && getenv("RELEASE_FAULTS") == NULL;
+    bool returns_files = json_object_get(record, "erase") != NULL; /* from release 1.5 on */
 
     return fault->holds || returns_files ? EFFECT_ABSENT : EFFECT_ACTIVE;
 }
@@ -405,9 +405,9 @@ START_TEST(it_bites_and_is_undone)
     drive_expect(fault, &context, record, effect_here(fault));
     drive_expect(fault, &context, record, effect_here(fault)); /* looking does not change it */
     drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, effect_after_undo(fault));
+    drive_expect(fault, &context, record, effect_after_undo(fault, record));
     drive_undo(fault, &context, record);
-    drive_expect(fault, &context, record, effect_after_undo(fault));
+    drive_expect(fault, &context, record, effect_after_undo(fault, record));
     if (fault->reversible)
         PQfinish(throwaway_connect(&server));
 }
@@ -463,9 +463,9 @@ START_TEST(undo_needs_only_the_record)
         ck_assert_int_eq(power.ons, 1);
         drive_undo(fault, &bare, record);
     }
-    drive_expect(fault, &bare, record, effect_after_undo(fault));
+    drive_expect(fault, &bare, record, effect_after_undo(fault, record));
     undo_each_part(arena, fault, record);
-    drive_expect(fault, &bare, record, effect_after_undo(fault));
+    drive_expect(fault, &bare, record, effect_after_undo(fault, record));
 }
 END_TEST
 
