@@ -12,6 +12,7 @@ certificate=$2
 command -v wal-g >/dev/null || skip "WAL-G is not installed: docs/wal-g.md"
 
 bystander_begin topologies/lab-recommended.yaml
+keep_only_outer_files n1 n2 n3
 began=$SECONDS
 certify 0 --profile full
 cat "$work/out"
@@ -31,3 +32,4 @@ for scenario in power-loss-primary memory-to-swap storm-and-primary-kill backend
     check_holds latency 'c["verdict"] == "pass" and "a p99 of 500 ms returned" in str(c)'
 done
 verify 0
+for node in $members; do on "$node" test -L "$pg_data/pg_wal" || fail "pg_wal of $node has left its volume"; done

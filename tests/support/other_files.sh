@@ -16,9 +16,21 @@ plant_files() { # NODE...
     done
 }
 
+# After any failover, Patroni's pg_rewind replaces the files in the data directory with those of the new primary.
+keep_only_outer_files() { # NODE...
+    local node
+    outer_only=yes
+    for node; do
+        on "$node" rm -r "$pg_data/key-of-$node" "$pg_data/scripts"
+        list_files "$node" >"$work/files-of-$node"
+    done
+}
+
 list_files() { # NODE
-    on "$1" sh -c 'cd "$0/.." && set -- reports ../old ../home "$0/key-of-$1" "$0/scripts/$1" &&
-        { find "$@" -printf "%p %y %U %G %m\n"; find "$@" -type f -exec cksum {} +; } | sort' "$pg_data" "$1"
+    local inner=("$pg_data/key-of-$1" "$pg_data/scripts/$1")
+    [ -z "${outer_only-}" ] || inner=()
+    on "$1" sh -c 'cd "$0/.." && { find "$@" -printf "%p %y %U %G %m\n"; find "$@" -type f -exec cksum {} +; } | sort' \
+        "$pg_data" reports ../old ../home "${inner[@]}"
 }
 
 has_files() { list_files "$1" | diff "$work/files-of-$1" - && ! on "$1" sh -c 'ls -d "$0"/../../ordeal-aside.*' "$pg_data" 2>/dev/null; }

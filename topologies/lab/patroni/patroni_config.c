@@ -92,14 +92,15 @@ static json_t *postgresql(const struct lab_spec *spec, const struct lab_node *no
                           const struct lab_passwords *passwords)
 {
     OWNED_ARENA struct arena *arena = arena_new();
+    const char *wal = node->wal_bytes > 0 && !spec->stock ? NODE_WAL "/pg_wal" : NULL;
 
-    return json_pack("{s:o, s:o, s:s, s:s, s:s, s:b, s:b, s:{s:s}, s:{s:o, s:o}}", "listen",
+    return json_pack("{s:o, s:o, s:s, s:s, s:s, s:b, s:b, s:{s:s, s:s*}, s:{s:o, s:o}}", "listen",
                      json_sprintf("0.0.0.0:%d", (int) spec->port), "connect_address",
                      json_sprintf("%s:%d", node->address, (int) spec->port), "data_dir",
                      lab_data(arena, spec), "bin_dir", lab_bin(arena, spec), "pgpass",
                      NODE_PATRONI "/pgpass", "use_unix_socket", 0, "use_unix_socket_repl", 1,
-                     "basebackup", "checkpoint", "fast", "authentication", "superuser",
-                     login(USER_ADMIN, &passwords->admin), "replication",
+                     "basebackup", "checkpoint", "fast", "waldir", wal, "authentication",
+                     "superuser", login(USER_ADMIN, &passwords->admin), "replication",
                      login(USER_REPLICATION, &passwords->replication));
 }
 
