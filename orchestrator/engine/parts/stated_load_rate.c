@@ -3,7 +3,7 @@
  * Is the stated load reached? That is judged before the method, after a wait for a backlog, and
  * before each step that meets a healthy cluster. The last 8 s count; if they fall short, the last
  * 30 s may make up for it, since writes come in bursts and stall at the end of a checkpoint. A load
- * that has its full WAL rate from the start needs only 3 s.
+ * that has its full rates from the start needs only 3 s.
  */
 #include <math.h>
 #include <sys/param.h>
@@ -22,6 +22,7 @@ static const double reached_share = 0.85, full_share = 0.97;
 struct measurement {
     double seconds, wal_rate;
     const char *problem; /* NULL: the load was reached */
+    bool full;           /* the WAL and each program have hardly less than their rates */
 };
 
 void stated_load_sample(struct engine *engine)
@@ -42,15 +43,19 @@ void stated_load_sample(struct engine *engine)
 
 /* ---- the programs ---- */
 
-/* pgbench starts transactions at random, so their count may be three standard deviations low. */
+/*
+ * pgbench starts transactions at random, so their count may be three standard deviations low, and
+ * one for its full rate.
+ */
 static const char *program_shortfall(struct engine *engine, const struct user_load_run *load,
-                                     struct load_mark from, double seconds)
+                                     struct load_mark from, struct measurement *measured)
 {
-    double count = (double) (load->transactions - from.acked);
+    double count = (double) (load->transactions - from.acked), seconds = measured->seconds;
 
     if (from.at_ns != 0) /* it reports once a second, unless it has stopped */
         seconds = fmax(seconds - 1, (double) (load->at_ns - from.at_ns) / NS_PER_SECOND);
     double expected = user_load_rate(load) * seconds;
+    measured->full &= count >= fmin(full_share * expected, expected - sqrt(expected));
     if (count < fmin(reached_share * expected, expected - 3 * sqrt(expected)))
         return arena_printf(engine->arena, "%s reached %.1f/s of %.10g/s", load->name,
                             count / seconds, user_load_rate(load));
@@ -61,7 +66,7 @@ static const char *program_shortfall(struct engine *engine, const struct user_lo
 }
 
 static const char *programs_shortfall(struct engine *engine, const struct stated_sample *from,
-                                      double seconds)
+                                      struct measurement *measured)
 {
     size_t count = engine->scenario->stated_loads, index = 0, rare = 0;
     const char *text = NULL;
@@ -71,7 +76,7 @@ static const char *programs_shortfall(struct engine *engine, const struct stated
         if (user_load_is_rare(load))
             rare++;
         else
-            text = program_shortfall(engine, load, from->programs[index], seconds);
+            text = program_shortfall(engine, load, from->programs[index], measured);
     }
     if (rare > 0 && rare == count && engine->topology->load.wal_rate == 0)
         return "its programs are too rare to judge in one run; state load.wal-rate, or a rate of "
@@ -119,9 +124,11 @@ static struct measurement measure_last(struct engine *engine, double seconds, in
     struct measurement measured = {.seconds = now->totals.seconds - from->totals.seconds};
     if (measured.seconds > 0)
         measured.wal_rate = (now->totals.written - from->totals.written) / measured.seconds;
+    double stated = (double) engine->topology->load.wal_rate;
+    measured.full = stated > 0 && measured.wal_rate >= full_share * stated;
     measured.problem = wal_shortfall(engine, measured);
     if (measured.problem == NULL)
-        measured.problem = programs_shortfall(engine, from, measured.seconds);
+        measured.problem = programs_shortfall(engine, from, &measured);
     return measured;
 }
 
@@ -133,17 +140,9 @@ static struct measurement measure(struct engine *engine, int64_t since_ns)
     return recent.problem != NULL && longer.problem == NULL ? longer : recent;
 }
 
-/* The random starts of pgbench need the whole time. */
-static bool is_decided(struct engine *engine, struct measurement measured, double seconds)
+static bool is_decided(struct measurement measured, double seconds)
 {
-    double stated = (double) engine->topology->load.wal_rate;
-
-    EACH_USER_LOAD (load, engine)
-        if (user_load_rate(load) > 0)
-            stated = 0;
-    if (stated > 0 && measured.wal_rate >= full_share * stated)
-        seconds = FULL_RATE_S;
-    return measured.problem == NULL && measured.seconds >= seconds;
+    return measured.problem == NULL && measured.seconds >= (measured.full ? FULL_RATE_S : seconds);
 }
 
 static enum load_source source_of(const struct engine *engine)
@@ -221,7 +220,7 @@ enum status stated_load_await(struct engine *engine, struct error *err)
         return STATUS_OK;
     progress_activity(engine->progress, "measuring the load");
     while (self->guard == NULL && !deadline_passed(deadline_ns) &&
-           !is_decided(engine, measure(engine, 0), SHORT_S))
+           !is_decided(measure(engine, 0), SHORT_S))
         TRY(cluster_pause(engine->cluster, POLL_MS, err));
     struct measurement measured = measure(engine, 0);
     TRY(check_generator(engine, &measured.problem, err));
@@ -307,7 +306,7 @@ bool stated_load_delays(const struct step_run *run, const struct ha_state *state
     int64_t since_ns =
         acted_ns == 0 ? 0 : MAX(acted_ns, self->disturbed_ns) + LOAD_RAMP_MS * NS_PER_MS;
     const struct measurement measured = measure(engine, since_ns);
-    if (!is_decided(engine, measured, AFTER_STEP_S) && may_be_delayed(run) &&
+    if (!is_decided(measured, AFTER_STEP_S) && may_be_delayed(run) &&
         !deadline_passed(run->started_ns + PATIENCE_MS * NS_PER_MS))
         return true;
     judge_step(run, measured);
