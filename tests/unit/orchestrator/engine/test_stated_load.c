@@ -7,6 +7,9 @@
 #define FIRST "method: [" FREEZE_STANDBY("name: first, for: 1s") ", "
 #define SECOND FREEZE_STANDBY("name: second, for: 1s") "]\n"
 #define RARE "{ name: job, pgbench: { scripts: { sql: SELECT 1 }, rate: 1/min } }"
+#define WITH_PROGRAM(rate)                                                                         \
+    "load: { wal-rate: 1kB/s, programs: [{ name: app, pgbench: { scripts: { sql: SELECT 1 }, "     \
+    "rate: " rate " } }] }\n"
 
 static void stop_wal_in_method(void)
 {
@@ -64,6 +67,18 @@ START_TEST(a_rare_program_is_not_judged)
 }
 END_TEST
 
+/* The model's program has 10 transactions a second. */
+START_TEST(only_a_program_at_its_full_rate_shortens_the_baseline)
+{
+    sim_prepare(WITH_PROGRAM("10/s"), SHORT_FAULT);
+    ASSERT_PASSES();
+    ck_assert_int_lt(ms_between("load.start", "fault.inject"), 5000);
+    sim_prepare(WITH_PROGRAM("13/s"), SHORT_FAULT);
+    ASSERT_PASSES();
+    ck_assert_int_ge(ms_between("load.start", "fault.inject"), 8000);
+}
+END_TEST
+
 static int64_t table_mib(int64_t stated, double buffers, double room)
 {
     const struct topology topology = {.load.table_bytes = stated << 20};
@@ -87,4 +102,4 @@ TEST_MAIN("stated load", 60, NULL, sim_remove,
           a_load_that_ends_at_the_first_fault_is_missed_at_the_second,
           a_late_member_does_not_hide_a_missed_load, a_pause_lasts_until_the_load_is_judged,
           a_step_without_a_pause_keeps_its_time, a_rare_program_is_not_judged,
-          the_table_fits_the_server)
+          only_a_program_at_its_full_rate_shortens_the_baseline, the_table_fits_the_server)
