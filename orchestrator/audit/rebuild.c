@@ -125,8 +125,8 @@ static void warn_of_links(const struct facts *facts, const struct topology_node 
                                       "%s is a symbolic link, and may be a plain directory after "
                                       "%s has rebuilt this member",
                                       server->layout.links.items[i], facts->ha->driver->whose),
-                 .hint = "For pg_wal, give pg_basebackup the option waldir. Check the layout after "
-                         "the run.");
+                 .hint = "For pg_wal, give pg_basebackup the option waldir, and move the old WAL "
+                         "aside first, as in docs/recommended.md. Check the layout after the run.");
 }
 
 struct rebuild_warnings rebuild_warnings(const struct facts *facts, const struct scenario *scenario)

@@ -87,21 +87,36 @@ static json_t *login(const char *user, const struct lab_password *password)
                      "sslmode", "verify-ca", "sslrootcert", NODE_PKI "/ca.crt");
 }
 
+/*
+ * A rebuild keeps pg_wal on its volume. After the loss of the data volume, the old WAL would be in
+ * the way, so a first method moves it aside, and fails in favor of pg_basebackup.
+ */
+static json_t *rebuild_with_wal_volume(void)
+{
+    return json_pack("{s:[s, s], s:{s:s, s:b}, s:{s:s}}", "create_replica_methods", "move_old_wal",
+                     "basebackup", "move_old_wal", "command",
+                     "sh -c 'mv " NODE_WAL "/pg_wal " NODE_WAL "/pg_wal.$(date +%s); exit 1'",
+                     "no_params", 1, "basebackup", "waldir", NODE_WAL "/pg_wal");
+}
+
 /* Over a Unix socket, a restarted Patroni would lose the tcp_ settings (docs/patroni.md). */
 static json_t *postgresql(const struct lab_spec *spec, const struct lab_node *node,
                           const struct lab_passwords *passwords)
 {
     OWNED_ARENA struct arena *arena = arena_new();
-    const char *wal = node->wal_bytes > 0 && !spec->stock ? NODE_WAL "/pg_wal" : NULL;
+    OWNED_JSON json_t *rebuild =
+        node->wal_bytes > 0 && !spec->stock ? rebuild_with_wal_volume() : json_object();
+    json_t *section = json_pack(
+        "{s:o, s:o, s:s, s:s, s:s, s:b, s:b, s:{s:s}, s:{s:o, s:o}}", "listen",
+        json_sprintf("0.0.0.0:%d", (int) spec->port), "connect_address",
+        json_sprintf("%s:%d", node->address, (int) spec->port), "data_dir", lab_data(arena, spec),
+        "bin_dir", lab_bin(arena, spec), "pgpass", NODE_PATRONI "/pgpass", "use_unix_socket", 0,
+        "use_unix_socket_repl", 1, "basebackup", "checkpoint", "fast", "authentication",
+        "superuser", login(USER_ADMIN, &passwords->admin), "replication",
+        login(USER_REPLICATION, &passwords->replication));
 
-    return json_pack("{s:o, s:o, s:s, s:s, s:s, s:b, s:b, s:{s:s, s:s*}, s:{s:o, s:o}}", "listen",
-                     json_sprintf("0.0.0.0:%d", (int) spec->port), "connect_address",
-                     json_sprintf("%s:%d", node->address, (int) spec->port), "data_dir",
-                     lab_data(arena, spec), "bin_dir", lab_bin(arena, spec), "pgpass",
-                     NODE_PATRONI "/pgpass", "use_unix_socket", 0, "use_unix_socket_repl", 1,
-                     "basebackup", "checkpoint", "fast", "waldir", wal, "authentication",
-                     "superuser", login(USER_ADMIN, &passwords->admin), "replication",
-                     login(USER_REPLICATION, &passwords->replication));
+    json_object_update_recursive(section, rebuild);
+    return section;
 }
 
 static json_t *etcd_hosts(const struct lab_spec *spec)
