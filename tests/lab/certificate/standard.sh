@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: full
-# takes: 560 s
+# takes: 330 s
 # limit: 3000 s
 # alone: it swaps, which other labs would take for their own lack of memory
 # The profile `standard` gives a complete certificate on lab-archive, in at most 20 minutes.
