@@ -50,7 +50,12 @@ for stream in n1-kernel n2-kernel n3-kernel c1-kernel p1-kernel n1-postgres n2-p
 done
 grep -q '"gap":{.*"why":"down"' "$run/samples/n1-postgres.ndjson" || fail "the killed server was sampled throughout"
 grep -q '"p":\[\[' "$run/samples/n2-kernel.ndjson" || fail "no process of n2 was sampled"
-reported "$run" '^  probes +[1-9][0-9.]+ writes/s through the endpoint, [0-2]\.[0-9]/s on new connections'
+reported "$run" '^  probes +[1-9][0-9.]+ writes/s through the endpoint, [0-9.]+/s on new connections'
+# The probes log in once a second, and at most 60 times in the last three seconds.
+logins=$(grep -oP '[0-9.]+(?=/s on new connections)' "$run/report.txt")
+sed -nE 's/.*"t":([0-9]+),"event":"load\.(start|end)".*/\1/p' "$run/journal.ndjson" | paste - - |
+    awk -v rate="$logins" '{ more = (rate - 1) * ($2 - $1) / 1e9 } END { exit NR != 1 || more < 0 || more > 60 }' ||
+    fail "the probes opened $logins connections a second"
 reported "$run" '^  samples +14 files, [0-9]+ gaps?'
 
 # judged again, the same verdict; and the cluster is as healthy as before, under its new primary
