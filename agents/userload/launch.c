@@ -18,6 +18,7 @@
 #include "lib/base/path.h"
 #include "lib/base/quote.h"
 #include "lib/base/redact.h"
+#include "lib/os/owner.h"
 
 #define SHARED_MEMORY "/dev/shm"
 #define HOME SHARED_MEMORY "/load"
@@ -30,7 +31,7 @@ enum { TEXT_MAX = 1024 * 1024, VARIABLES_MAX = 16 };
  * Other services run as nobody too, and /proc shows a process's private files to each one with the
  * same user and primary group. So a load gets a group ID that Debian and systemd never assign.
  */
-enum { NOBODY = 65534, PRIVATE_GROUP = 65533 };
+enum { PRIVATE_GROUP = 65533 };
 
 /* --- the user --------------------------------------------------------------------------------- */
 

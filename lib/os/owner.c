@@ -14,8 +14,6 @@ const char owner_sh[] = {
 #embed "owner.sh"
     , 0};
 
-enum { NOBODY = 65534 };
-
 static uid_t uid_of(const char *path)
 {
     struct stat info;

@@ -12,6 +12,8 @@
 
 #include "lib/base/arena.h"
 
+enum { NOBODY = 65534 }; /* the user and the group */
+
 /*
  * A name, or "#UID" if the host has none. Never root: "postgres" if the directory is missing, or
  * is root's, as a new volume is.
