@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: MIT
 # tier: fast
 # takes: 100 s
+# alone: the run is inconclusive if other labs hold up its probes while the old primary starts
 # One failover under Patroni, measured through HAProxy: the leader's node is lost.
 . tests/support/lab.sh "$1" "t-patroni-$$"
 . tests/support/patroni.sh
