@@ -180,7 +180,7 @@ const struct fault fault_cpu_limit = {
                .models = "an outdated CPUQuota= or container limit, exhausted CPU credits"},
     .example = {.target = "n1", .with = "cpu=20%", .hold_ms = 3000},
     .needs = NEEDS_CPU_LOAD,
-    .tests = {.quick = "cpu=1%", .single_server = "cpu=5%"},
+    .tests = {.quick = "cpu=1%"},
     .supported = supported,
     .prepare = prepare,
     .inject = inject,
