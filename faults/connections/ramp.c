@@ -337,8 +337,7 @@ static enum ramp_state release(struct climb *climb, const struct server_memory *
 
     storm_resize(climb->storm, 0);
     while (!has_crashed(climb)) {
-        if (!turn_and_look(climb, &sight) || !sight.in || sight.begun_ns < begun_ns ||
-            sight.memory.checkpointer_us <= 0)
+        if (!turn_and_look(climb, &sight) || !sight.in || sight.begun_ns < begun_ns)
             continue;
         if (server_memory_shows_crash(before, &sight.memory))
             break;

@@ -206,5 +206,5 @@ bool server_memory_read(struct server_watch *watch, int64_t deadline_ns,
     read_number(connection, swapped_in_query, deadline_ns, &ret_memory->swapped_in);
     read_group(connection, deadline_ns, ret_memory);
     read_sessions(connection, watch->application, deadline_ns, ret_memory);
-    return true;
+    return ret_memory->checkpointer_us > 0;
 }

@@ -27,7 +27,7 @@ struct server_memory {
     int64_t host, postmaster_us, checkpointer_us;
 };
 
-/* False when nobody lets us in. */
+/* False without a login, and if the session ends before the server is identified. */
 bool server_memory_read(struct server_watch *watch, int64_t deadline_ns,
                         struct server_memory *ret_memory);
 /*
