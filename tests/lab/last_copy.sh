@@ -30,7 +30,8 @@ follow_advice() { # ARGUMENT... of `ordeal recover`
 # A delta of the damaged backup would lack the table, too.
 case_missing_part() {
     local backup
-    on n1 runuser -u postgres -- "$walg" --config "$config" backup-push --full "$(sql n1 'SHOW data_directory')" 2>"$work/push"
+    on n1 runuser -u postgres -- /run/ordeal/archiver/wal-g --config "$config" backup-push --full "$data" 2>"$work/push" ||
+        fail "no backup: $(<"$work/push")"
     backup=$files/basebackups_005/$(sed -n 's/.*Wrote backup with name \([^ ]*\).*/\1/p' "$work/push")
     expect 0 "$ordeal" run restore-cluster-backup -t "$topology" -o "$work/whole"
     remove_part_of_orders "$backup" "$(sql n1 "SELECT pg_relation_filepath('orders')")"
