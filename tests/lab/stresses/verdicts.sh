@@ -98,11 +98,14 @@ case_pooler() {
     [ "$(served_logins $rate)" -ge $((rate * 9 / 10)) ] || fail "the pooler served too few of $rate logins/s"
 }
 
+# Which of the two caches overflows first depends on the host, so the server's own counters tell.
 case_caches() {
+    local worst
     installed postgresql-17
     POSTGRES_VERSION='' lab_with quorum-17
     run 0 multixact-sessions
-    says 'the MultiXact caches \(.*multixact_member_buffers\) overflowed'
+    worst=$(sql n1 "SELECT name FROM pg_stat_slru WHERE name LIKE 'multixact%' ORDER BY blks_read DESC LIMIT 1")
+    says "the MultiXact caches \([a-z_ ]*${worst:?}_buffers[a-z_ ]*\) overflowed"
     lab_down
     POSTGRES_VERSION='' lab_with caches-17 /subtransaction_buffers/d
     run 0 multixact-sessions
