@@ -85,8 +85,8 @@ struct fault_context {
     enum status (*advanced)(const void *argument, struct error *err);
     const void *advanced_argument;
     bool undone;       /* undo() is over, and observe() is asked what is left of the effect */
-    bool copy_kept;    /* for prepare(): another member is stopped, and keeps the last copy */
-    bool holds_quorum; /* likewise: without this member, no commit is acknowledged */
+    bool copy_kept;    /* another member is stopped, and keeps the last copy */
+    bool holds_quorum; /* without this member, no commit is acknowledged */
     /*
      * Stops the PostgreSQL of this node in good order and starts it again; leaves one that is down
      * alone, unless an earlier call died in between. An HA manager that can do it is asked to.

@@ -99,6 +99,7 @@ static enum status fault_supported(const struct method_call *call, json_t **ret_
 
     TRY(read_candidate(arena, call, request->fault, request->params, "probe", &candidate, err));
     candidate.context.in_advance = request->in_advance;
+    candidate.context.copy_kept = request->copy_kept;
     candidate.context.holds_quorum = request->holds_quorum;
     enum permission_use use = candidate.fault->executor == EXECUTE_NODE ? USE_CHANGE : USE_SERVE;
     enum status status = permission_of_run(call->state_folder, call->session, use, err);

@@ -113,7 +113,7 @@ void injection_ask(struct injection *injection, bool policy)
     if (!policy) {
         post(injection,
              REQUEST_OF(fault_supported, .fault = plan.fault, .params = plan.params,
-                        .holds_quorum = injection->holds_quorum),
+                        .copy_kept = injection->copy_kept, .holds_quorum = injection->holds_quorum),
              ASK_MS, on_supported);
         return;
     }
