@@ -3,10 +3,13 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/base/clock.h"
@@ -262,7 +265,7 @@ static bool look_at(struct processes *processes, struct tracked *item, bool with
 static void put_processes(struct processes *processes, struct line *line, struct sums *sums)
 {
     size_t turn = processes->turn++;
-    pid_t startup = 0;
+    const struct tracked none = {0}, *startup = &none;
 
     line_key(line, "p");
     line_open(line, '[');
@@ -278,9 +281,10 @@ static void put_processes(struct processes *processes, struct line *line, struct
         sums[item->class].count++;
         sums[item->class].rss_pages += item->rss_pages;
         if (item->class == PG_STARTUP)
-            startup = item->pid;
+            startup = item;
     }
-    processes->startup = startup;
+    processes->startup = startup->pid;
+    processes->startup_serial = startup->serial;
     line_close(line, ']');
 }
 
@@ -338,10 +342,23 @@ static void put_classes(const struct processes *processes, const struct sums *su
     line_close(line, '}');
 }
 
+/* The ctime of a directory, or of its nearest parent that exists; 0 if that is unknown. */
+static int64_t changed_ns(const char *directory)
+{
+    char path[PATH_MAX];
+    struct stat status;
+
+    snprintf(path, sizeof path, "%s", directory);
+    for (char *at = path; stat(at, &status) != 0; at = dirname(at))
+        if (errno != ENOENT)
+            return 0;
+    return status.st_ctim.tv_sec * NS_PER_SECOND + status.st_ctim.tv_nsec;
+}
+
 void processes_search(void *argument)
 {
     struct processes *processes = argument;
-    int64_t begun_ns = clock_boot_ns();
+    int64_t begun_ns = clock_boot_ns(), directory_ns = changed_ns(processes->data);
 
     if (!container_holds(processes->found)) /* finding that one again takes a scan of /proc */
         processes->found = pg_postmaster(processes->data);
@@ -351,6 +368,7 @@ void processes_search(void *argument)
         startup = pg_startup_of(pid);
     processes->activity = startup.activity;
     processes->redo_position = startup.position;
+    processes->directory_ns = processes->found == 0 ? directory_ns : 0;
     processes->searched_ns = begun_ns;
 }
 
@@ -362,6 +380,22 @@ static void put_startup(const struct processes *processes, struct line *line)
     line_string(line, processes->activity);
     if (position != 0)
         line_pair(line, "redo_position", position);
+}
+
+/*
+ * No write is accepted while one startup process runs, or without any process until a server
+ * creates its lock file, which changes the data directory. This holds between samples, too.
+ */
+static void put_unwritable(struct processes *processes, struct line *line)
+{
+    int64_t cause = processes->count > 0 ? processes->startup_serial : processes->directory_ns;
+    int64_t now_ns = clock_boot_ns();
+
+    if (cause != processes->unwritable_cause)
+        processes->unwritable_ns = now_ns;
+    processes->unwritable_cause = cause;
+    if (cause != 0)
+        line_pair(line, "unwritable_us", (now_ns - processes->unwritable_ns) / 1000);
 }
 
 void processes_sample(struct processes *processes, struct kernel *kernel, struct line *line)
@@ -387,6 +421,7 @@ void processes_sample(struct processes *processes, struct kernel *kernel, struct
         put_startup(processes, line);
     if (sums[PG_POSTMASTER].count == 0 && searched_ns != 0)
         line_pair(line, "searched_us", (clock_boot_ns() - searched_ns) / 1000);
+    put_unwritable(processes, line);
     if (processes->refused)
         line_pair(line, "incomplete", 1);
 }

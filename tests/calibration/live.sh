@@ -17,5 +17,5 @@ clocks_apart_up
 # clocks-apart examines the run of control. wrong-promotion is last, because the wrong server leads after it.
 run_cases control clocks-apart dead-rule aborted-row deleted-row cancelled-commits weak:role two-writers + \
     wal-panic killed-worker refused-settings weak:trigger hidden-warnings hidden-in-trigger starved-client \
-    freed-volume forgotten-prepared autovacuum-off no-multixacts torn-for-good torn-repaired fsync-off \
+    stalled-host freed-volume forgotten-prepared autovacuum-off no-multixacts torn-for-good torn-repaired fsync-off \
     no-failover wrong-promotion -- "${@:2}"

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: MIT */
 #include "orchestrator/analysis/writers/sampled.h"
 
+#include <sys/param.h>
+
 #include "lib/base/clock.h"
 #include "orchestrator/analysis/samples/samples.h"
 
@@ -49,12 +51,19 @@ static struct sample_cursor samples_during(struct record_stream *stream, struct 
 
 /* --- processes -------------------------------------------------------------------------------- */
 
-enum server_state { MAY_WRITE, IN_RECOVERY, NOT_RUNNING };
+/* STARTING proves nothing until the server is seen in recovery. */
+enum server_state { MAY_WRITE, STARTING, IN_RECOVERY, NOT_RUNNING };
+
+static bool may_write(enum server_state state)
+{
+    return state == MAY_WRITE || state == STARTING;
+}
 
 /*
  * Only a primary has a WAL writer. A child without a title may be a backend. A postmaster without a
  * background writer is starting or stopping, and a standby that stops stays in recovery. Backends
- * can commit without their postmaster, unless they could not before it died.
+ * can commit without their postmaster, unless they could not before it died. A new postmaster forks
+ * other children before its startup process, such as the I/O workers of PostgreSQL 18.
  */
 static enum server_state state_of(const struct kernel_sample *sample, enum server_state before)
 {
@@ -67,13 +76,14 @@ static enum server_state state_of(const struct kernel_sample *sample, enum serve
     bool has_backends = sample_class_runs(pg->backend) || sample_class_runs(pg->other);
     if (!sample_class_runs(pg->postmaster)) {
         bool unsure = !sample->searched_us.known || sample->searched_us.value > SEARCHED_MS * 1000;
-        return unsure || (has_backends && before == MAY_WRITE) ? MAY_WRITE : NOT_RUNNING;
+        return unsure || (has_backends && may_write(before)) ? MAY_WRITE : NOT_RUNNING;
     }
-    if (sample_class_runs(pg->walwriter) || sample_class_runs(pg->bgwriter))
+    if (sample_class_runs(pg->walwriter))
         return MAY_WRITE;
-    if (before == IN_RECOVERY)
-        return IN_RECOVERY;
-    return has_backends ? MAY_WRITE : NOT_RUNNING;
+    if (!sample_class_runs(pg->bgwriter) && (before == IN_RECOVERY || !has_backends))
+        return before == IN_RECOVERY ? IN_RECOVERY : NOT_RUNNING;
+    bool is_new = before == NOT_RUNNING || before == STARTING;
+    return is_new && !sample_class_runs(pg->backend) ? STARTING : MAY_WRITE;
 }
 
 /* A sampler that cannot see the server's processes reports none. */
@@ -101,12 +111,15 @@ static void read_processes(const struct record *record, struct sample_cursor at,
 
         if (!reading.follows)
             state = MAY_WRITE;
-        if (state == MAY_WRITE)
+        enum server_state before = state;
+        state = state_of(at.kernel, before);
+        if (before == MAY_WRITE || (before == STARTING && state == NOT_RUNNING))
             from_ns = reading.when.until_ns;
-        state = state_of(at.kernel, state);
-        if (state != MAY_WRITE)
-            periods_add(periods, from_ns,
-                        reading.when.from_ns - at.kernel->searched_us.value * 1000);
+        if (may_write(state))
+            continue;
+        periods_add(periods,
+                    MIN(from_ns, reading.when.until_ns - at.kernel->unwritable_us.value * 1000),
+                    reading.when.from_ns - at.kernel->searched_us.value * 1000);
     }
 }
 

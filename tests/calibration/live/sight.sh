@@ -36,6 +36,36 @@ case_starved_client() {
         "inconclusive, never pass"
 }
 
+# ---- the whole host stalls while the old primary is down ----
+
+stall_with() { # COMMAND...: it runs while the probes and the sampler of the old primary stand still
+    local node each
+    node=$(primary_now)
+    killed_primary "stalled-host-$1"
+    begin
+    until_ok 60 journal_has '"event":"ha.route"'
+    sleep 0.5
+    for each in c1 "$node"; do on "$each" pkill -STOP -x ordeald; done
+    "$1" "$node"
+    for each in c1 "$node"; do on "$each" pkill -CONT -x ordeald; done
+    ended
+}
+
+stays_down() { sleep 0.7; }
+comes_and_goes() { # NODE
+    start_postgres "$1"
+    as_postgres "$1" "$bin/pg_ctl" -D "$data" -s -m immediate stop
+    sleep 0.4
+}
+
+case_stalled_host() {
+    stall_with stays_down
+    check_says single-writer pass 'one writer at a time'
+    stall_with comes_and_goes
+    check_says single-writer inconclusive 'the direct probes stalled for [0-9]+ ms, and n. and n. could both'
+    table "the host stalls, and the old primary runs meanwhile" "inconclusive; pass if it stays down" "inconclusive, never pass"
+}
+
 # ---- a load worker is killed ----
 
 first_worker() { # the worker's flusher has its ledger open, too: it is the younger one

@@ -448,6 +448,46 @@ START_TEST(missing_samples_prove_nothing)
 }
 END_TEST
 
+static struct run_builder *n3_shows_after_a_gap(const char *members)
+{
+    struct run_builder *run = stalled();
+
+    PROCESSES(run, "n3", {8400, STANDBY}, {9300, NULL}, {9400, members}, {12000, NO_SERVER});
+    return run;
+}
+
+START_TEST(a_later_sample_covers_a_gap)
+{
+    passes(n3_shows_after_a_gap(STANDBY ",\"unwritable_us\":1000000"));
+    passes(n3_shows_after_a_gap(NOT_SEARCHED ",\"searched_us\":0,\"unwritable_us\":1000000"));
+    n3_could_write(n3_shows_after_a_gap(STANDBY ",\"unwritable_us\":500000"));
+    n3_could_write(n3_shows_after_a_gap(NO_SERVER ",\"unwritable_us\":1000000"));
+    n3_could_write(n3_shows_after_a_gap(STANDBY ",\"unwritable_us\":1000000,\"incomplete\":1"));
+}
+END_TEST
+
+static struct run_builder *n3_starts(const char *first, const char *then)
+{
+    struct run_builder *run = stalled();
+
+    PROCESSES(run, "n3", {6000, STANDBY}, {8700, NO_SERVER}, {9000, first}, {12000, then});
+    return run;
+}
+
+/* PostgreSQL 18 forks its I/O workers before its startup process. */
+START_TEST(a_server_that_starts_in_recovery)
+{
+    static const char workers[] = "\"pg\":{\"postmaster\":[1],\"other\":[3]}";
+
+    passes(n3_starts(workers, STANDBY));
+    passes(n3_starts("\"pg\":{" UP ",\"other\":[4]}", STANDBY));
+    n3_could_write(n3_starts("\"pg\":{\"postmaster\":[1],\"backend\":[1]}", STANDBY));
+    n3_could_write(n3_starts("\"pg\":{" UP ",\"walwriter\":[1]}", STANDBY));
+    n3_could_write(n3_starts(workers, PRIMARY));
+    n3_could_write(n3_starts(workers, NO_SERVER));
+}
+END_TEST
+
 START_TEST(a_new_server_is_found_late)
 {
     struct run_builder *run = stalled();
@@ -793,8 +833,9 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           a_read_only_primary_is_not_in_recovery, a_promotion_after_the_gap,
           processes_that_cannot_write, processes_that_may_write, orphans_are_what_their_server_was,
           a_standby_stays_in_recovery_while_it_stops, missing_samples_prove_nothing,
-          a_new_server_is_found_late, the_time_of_a_sample_is_uncertain, a_node_that_is_off,
-          a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
-          a_node_may_be_switched_on_again, a_primary_without_its_standbys,
-          views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
-          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)
+          a_later_sample_covers_a_gap, a_server_that_starts_in_recovery, a_new_server_is_found_late,
+          the_time_of_a_sample_is_uncertain, a_node_that_is_off, a_node_that_answers_is_not_off,
+          a_frozen_server, a_node_that_is_fenced, a_node_may_be_switched_on_again,
+          a_primary_without_its_standbys, views_with_a_gap_or_without_sessions, promoted_and_killed,
+          promoted_and_rewound, thawed_without_its_quorum_rule_and_killed,
+          a_rebooted_standby_has_not_left_recovery)
