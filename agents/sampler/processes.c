@@ -342,13 +342,16 @@ static void put_classes(const struct processes *processes, const struct sums *su
     line_close(line, '}');
 }
 
-/* The ctime of a directory, or of its nearest parent that exists; 0 if that is unknown. */
-static int64_t changed_ns(const char *directory)
+/*
+ * Every postmaster writes postmaster.opts before it accepts a connection. Returns the ctime of that
+ * file, or of the nearest directory above it that exists; 0 if that is unknown.
+ */
+static int64_t last_start_ns(const char *data)
 {
     char path[PATH_MAX];
     struct stat status;
 
-    snprintf(path, sizeof path, "%s", directory);
+    snprintf(path, sizeof path, "%s/postmaster.opts", data);
     for (char *at = path; stat(at, &status) != 0; at = dirname(at))
         if (errno != ENOENT)
             return 0;
@@ -358,7 +361,7 @@ static int64_t changed_ns(const char *directory)
 void processes_search(void *argument)
 {
     struct processes *processes = argument;
-    int64_t begun_ns = clock_boot_ns(), directory_ns = changed_ns(processes->data);
+    int64_t begun_ns = clock_boot_ns(), started_ns = last_start_ns(processes->data);
 
     if (!container_holds(processes->found)) /* finding that one again takes a scan of /proc */
         processes->found = pg_postmaster(processes->data);
@@ -368,7 +371,7 @@ void processes_search(void *argument)
         startup = pg_startup_of(pid);
     processes->activity = startup.activity;
     processes->redo_position = startup.position;
-    processes->directory_ns = processes->found == 0 ? directory_ns : 0;
+    processes->started_ns = processes->found == 0 ? started_ns : 0;
     processes->searched_ns = begun_ns;
 }
 
@@ -382,13 +385,10 @@ static void put_startup(const struct processes *processes, struct line *line)
         line_pair(line, "redo_position", position);
 }
 
-/*
- * No write is accepted while one startup process runs, or without any process until a server
- * creates its lock file, which changes the data directory. This holds between samples, too.
- */
+/* No write is accepted while one startup process runs, or while no process runs and none starts. */
 static void put_unwritable(struct processes *processes, struct line *line)
 {
-    int64_t cause = processes->count > 0 ? processes->startup_serial : processes->directory_ns;
+    int64_t cause = processes->count > 0 ? processes->startup_serial : processes->started_ns;
     int64_t now_ns = clock_boot_ns();
 
     if (cause != processes->unwritable_cause)

@@ -55,10 +55,10 @@ struct processes {
     _Atomic pid_t startup;          /* in the last sample; 0: none */
     _Atomic(const char *) activity; /* this and the next: see pg_progress.h; by the last search */
     _Atomic int64_t redo_position;
-    _Atomic int64_t directory_ns; /* ctime of the data directory, if the search found no server */
-    unsigned startup_serial;      /* of `startup` */
-    int64_t unwritable_cause;     /* one of these two, in the last sample; 0: it may be writable */
-    int64_t unwritable_ns;        /* since when that has been the cause */
+    _Atomic int64_t started_ns; /* changes with each start; 0 if the search found a server */
+    unsigned startup_serial;    /* of `startup` */
+    int64_t unwritable_cause;   /* one of these two, in the last sample; 0: it may be writable */
+    int64_t unwritable_ns;      /* since when that has been the cause */
     int64_t scan_ns;
     char *last_list; /* of children, KERNEL_TEXT_SIZE */
     bool refused;    /* a process could not be followed: too many, no descriptor */

@@ -12,7 +12,7 @@
  * - A session found it in recovery, and the same postmaster rejected a later probe with 25006.
  * - Consecutive process samples show a startup process and no WAL writer, the shutdown of such a
  *   server, or no running server. Across a gap in the samples, the startup process must be the
- *   same, or the data directory unchanged.
+ *   same, or postmaster.opts unchanged.
  * - A fault that powers it off or freezes all of PostgreSQL was observed as active, or it was
  *   fenced by power, and neither the undo nor the recovery had begun.
  * - Consecutive samples show a primary that needs a synchronous standby, has none and writes no

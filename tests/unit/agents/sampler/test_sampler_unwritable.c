@@ -75,6 +75,15 @@ START_TEST(a_server_that_came_and_went_between_two_samples)
 }
 END_TEST
 
+START_TEST(other_work_in_the_data_directory_is_no_start)
+{
+    pg_ctl("stop");
+    begins_now_and_covers_a_gap();
+    ck_assert_int_eq(mkdir(arena_printf(arena, "%s/log", server.data), 0700), 0);
+    ck_assert_int_ge(unwritable_us(), GAP_MS * INT64_C(1000));
+}
+END_TEST
+
 START_TEST(an_erased_data_directory)
 {
     pg_ctl("stop");
@@ -109,6 +118,7 @@ END_TEST
 int main(void)
 {
     const TTest *const tests[] = {a_server_that_came_and_went_between_two_samples,
+                                  other_work_in_the_data_directory_is_no_start,
                                   an_erased_data_directory,
                                   a_standby_that_was_a_primary_between_two_samples};
 
