@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: MIT
 # tier: fast
-# takes: 80 s
+# takes: 40 s
+# alone: its servers have no cgroups, so the memory pressure of other tests would count as theirs
 # An ordinary user's cluster refuses the faults that need root, undoes a freeze after the agent and
 # `ordeal` are killed, fails over, restores its archive, and leaves nothing behind.
 . tests/support/ordinary_user.sh "$1"
@@ -25,10 +26,8 @@ expect 0 "$ordeal" plan primary-kill -t "$topology"
 expect 4 "$ordeal" deploy -t "$topology"
 says 'do not support \{node\}'
 
-# The check `recovery` reads the memory pressure of the whole host here, which other tests raise.
-sed '/^  recovery:/d' scenarios/archive-and-primary-kill.yaml >"$work/kill.yaml"
 # What else the user does on this host during a run is not a leftover.
-"$ordeal" run "$work/kill.yaml" -t "$topology" -o "$work/run" >"$work/out" 2>&1 &
+"$ordeal" run archive-and-primary-kill -t "$topology" -o "$work/run" >"$work/out" 2>&1 &
 run=$!
 until_ok 120 grep -q '"step.start"' "$work/run/journal.ndjson"
 stray=$(mktemp /tmp/ordeal-stray.XXXXXX)
