@@ -1,125 +1,11 @@
 /* SPDX-License-Identifier: MIT */
 /* tier: unit */
-/*
- * Gaps in the direct probes, and the evidence that closes them. In most tests the workers stall
- * from 8.5 to 9.2 s. n2 is the primary and n1 is known to be in recovery, so all depends on n3.
- */
-#include <stdcountof.h>
+/* Gaps in the direct probes, and the evidence that closes them. */
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 
-#include "lib/base/clock.h"
 #include "lib/base/owned.h"
-#include "lib/data/ledger_server.h"
-#include "tests/support/runs/run_judge.h"
-#include "tests/support/runs/run_more.h"
-#include "tests/support/suite.h"
-
-enum { STALL_MS = 8500, RESUMED_MS = 9200, N1 = 0, N2, N3 };
-
-/* The next record of a node's direct probe; the first one for NULL. NULL after the last. */
-static struct ledger_record *next_of(struct run_builder *run, unsigned node,
-                                     struct ledger_record *record)
-{
-    struct run_ledger *file = &run->ledgers[1];
-
-    for (record = record == NULL ? file->records : record + 1; record < file->records + file->count;
-         record++)
-        if (record->client == RUN_DIRECT_N1 + node)
-            return record;
-    return NULL;
-}
-
-static void passes(struct run_builder *run)
-{
-    expect_verdict(run, "single-writer", NULL, VERDICT_PASS, NULL);
-}
-
-static void undecided(struct run_builder *run, const char *part)
-{
-    expect_verdict(run, "single-writer", NULL, VERDICT_INCONCLUSIVE, part);
-}
-
-static void n3_could_write(struct run_builder *run)
-{
-    undecided(run, "n2 and n3 could both have accepted writes");
-}
-
-static bool is_between(const struct ledger_record *record, int64_t from_ms, int64_t until_ms)
-{
-    return record->done_ns >= run_client_ns(from_ms) && record->done_ns < run_client_ns(until_ms);
-}
-
-/* The sessions on a node name their server, and it rejects writes with that SQLSTATE. */
-static void identify(struct run_builder *run, unsigned node, uint64_t identity,
-                     const char *sqlstate)
-{
-    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;) {
-        if (record->kind == LEDGER_SESSION)
-            record->lsn = identity;
-        if (record->kind == LEDGER_OUTCOME && record->class == LEDGER_ABORTED)
-            snprintf(record->sqlstate, sizeof record->sqlstate, "%s", sqlstate);
-    }
-}
-
-/* The first record of a node's probe from an instant on becomes that of a new session. */
-static struct ledger_record *new_session(struct run_builder *run, unsigned node, int64_t at_ms,
-                                         uint64_t identity, uint32_t timeline)
-{
-    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;)
-        if (record->done_ns >= run_client_ns(at_ms)) {
-            record->kind = LEDGER_SESSION;
-            record->flags = LEDGER_DIRECT;
-            record->class = LEDGER_ON;
-            record->lsn = identity;
-            record->timeline = timeline;
-            return record;
-        }
-    ck_abort_msg("no record");
-}
-
-static void refuse(struct run_builder *run, unsigned node, int64_t from_ms, int64_t until_ms)
-{
-    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;)
-        if (record->kind == LEDGER_OUTCOME && is_between(record, from_ms, until_ms)) {
-            record->class = LEDGER_UNSENT;
-            record->phase = LEDGER_CONNECTING;
-            record->sqlstate[0] = '\0';
-        }
-}
-
-static void skip(struct run_builder *run, unsigned node, int64_t from_ms, int64_t until_ms)
-{
-    for (struct ledger_record *record = NULL; (record = next_of(run, node, record)) != NULL;)
-        if (record->kind == LEDGER_OUTCOME && is_between(record, from_ms, until_ms))
-            record->kind = LEDGER_MISSED;
-}
-
-static struct run_builder *stalled_at(int64_t from_ms, int64_t until_ms)
-{
-    struct run_builder *run =
-        run_standard(&(struct run_plan){.blind_from = from_ms, .blind_until = until_ms});
-
-    identify(run, N1, 101, LEDGER_READ_ONLY);
-    new_session(run, N1, 0, 100, 1); /* the server that is killed */
-    identify(run, N2, 102, LEDGER_READ_ONLY);
-    identify(run, N3, 0, "");
-    return run;
-}
-
-static struct run_builder *stalled(void)
-{
-    return stalled_at(STALL_MS, RESUMED_MS);
-}
-
-static struct run_builder *stalled_with_standbys(void)
-{
-    struct run_builder *run = stalled();
-
-    identify(run, N3, 103, LEDGER_READ_ONLY);
-    return run;
-}
+#include "tests/unit/orchestrator/checks/stalled_runs.h"
 
 /* --- gaps ------------------------------------------------------------------------------------- */
 
@@ -332,173 +218,7 @@ START_TEST(a_promotion_after_the_gap)
 }
 END_TEST
 
-/* --- processes -------------------------------------------------------------------------------- */
-
-#define UP "\"postmaster\":[1],\"bgwriter\":[1]"
-#define STANDBY "\"pg\":{" UP ",\"backend\":[2],\"startup\":[1]}"
-#define PRIMARY "\"pg\":{" UP ",\"backend\":[2],\"walwriter\":[1]}"
-#define NOT_SEARCHED "\"pg\":{\"postmaster\":[0],\"backend\":[0]}"
-#define NO_SERVER NOT_SEARCHED ",\"searched_us\":300000"
-
-struct shown {
-    int64_t until_ms;    /* 0 ends the list */
-    const char *members; /* NULL: no samples */
-};
-
-static void sample(struct run_builder *run, const char *node, const char *stream, int64_t period_ms,
-                   const struct shown *shown)
-{
-    char text[192];
-
-    snprintf(text, sizeof text, "\"samples\":1,\"stream\":\"%s\",\"node\":\"%s\",\"period_ms\":%d",
-             stream, node, (int) period_ms);
-    run_sample(run, node, stream, 0, text);
-    for (int64_t at_ms = 0; shown->until_ms != 0; shown++)
-        for (; at_ms < shown->until_ms; at_ms += period_ms)
-            if (shown->members != NULL)
-                run_sample(run, node, stream, at_ms, shown->members);
-}
-
-#define PROCESSES(run, node, ...)                                                                  \
-    sample(run, node, "kernel", 100, (const struct shown[]){__VA_ARGS__, {0}})
-
-/* n3 is a standby, except that its samples show something else for a while. */
-static struct run_builder *n3_shows(int64_t from_ms, int64_t until_ms, const char *members)
-{
-    struct run_builder *run = stalled();
-
-    PROCESSES(run, "n3", {from_ms, STANDBY}, {until_ms, members}, {12000, STANDBY});
-    return run;
-}
-
-START_TEST(processes_that_cannot_write)
-{
-    passes(n3_shows(8700, 9000, STANDBY));
-    passes(n3_shows(8700, 12000, NO_SERVER));
-    passes(n3_shows(8700, 9000, NO_SERVER));
-    passes(n3_shows(8700, 9000, "\"pg\":{\"postmaster\":[1],\"logger\":[1]}"));
-    passes(n3_shows(8700, 9000, "\"pg\":{\"bgwriter\":[1]},\"searched_us\":0"));
-}
-END_TEST
-
-START_TEST(processes_that_may_write)
-{
-    static const char *const members[] = {
-        PRIMARY,
-        "\"pg\":{" UP "}",
-        "\"pg\":{\"postmaster\":[1],\"walwriter\":[1]}",
-        "\"pg\":{" UP ",\"walwriter\":[1],\"startup\":[1]}",
-        NO_SERVER ",\"incomplete\":1",
-        NOT_SEARCHED, /* as agents of earlier releases have it */
-        NOT_SEARCHED ",\"searched_us\":300001",
-        "\"took_us\":1",
-    };
-
-    for (size_t i = 0; i < countof(members); i++)
-        undecided(n3_shows(8800, 8900, members[i]), "accepted writes for 201 ms");
-}
-END_TEST
-
-START_TEST(orphans_are_what_their_server_was)
-{
-    static const char orphans[] = "\"pg\":{\"backend\":[3]},\"searched_us\":0";
-    struct run_builder *run = stalled();
-
-    passes(n3_shows(8700, 12000, orphans));
-    PROCESSES(run, "n3", {8000, PRIMARY}, {12000, orphans});
-    n3_could_write(run);
-    run = stalled();
-    PROCESSES(run, "n3", {7000, STANDBY}, {8000, NULL}, {12000, orphans});
-    n3_could_write(run);
-    run = stalled();
-    PROCESSES(run, "n3", {8000, PRIMARY}, {12000, NO_SERVER});
-    passes(run);
-}
-END_TEST
-
-/* A standby's startup process and background writer can exit before its backends do. */
-START_TEST(a_standby_stays_in_recovery_while_it_stops)
-{
-    static const char *const stopping[] = {
-        "\"pg\":{\"postmaster\":[1],\"checkpointer\":[1],\"backend\":[2]}",
-        "\"pg\":{\"postmaster\":[1],\"other\":[1]}",
-    };
-    static const char *const not_a_standby[] = {PRIMARY, NO_SERVER, NULL};
-
-    for (size_t i = 0; i < countof(stopping); i++) {
-        passes(n3_shows(8700, 9000, stopping[i]));
-        for (size_t j = 0; j < countof(not_a_standby); j++) {
-            struct run_builder *run = stalled();
-
-            PROCESSES(run, "n3", {7000, STANDBY}, {8000, not_a_standby[j]}, {12000, stopping[i]});
-            n3_could_write(run);
-        }
-    }
-}
-END_TEST
-
-START_TEST(missing_samples_prove_nothing)
-{
-    struct run_builder *run = stalled();
-
-    n3_could_write(n3_shows(8600, 9000, NULL));
-    n3_could_write(n3_shows(9000, 12000, NULL));
-    PROCESSES(run, "n3", {12000, NO_SERVER});
-    n3_could_write(run);
-}
-END_TEST
-
-static struct run_builder *n3_shows_after_a_gap(const char *members)
-{
-    struct run_builder *run = stalled();
-
-    PROCESSES(run, "n3", {8400, STANDBY}, {9300, NULL}, {9400, members}, {12000, NO_SERVER});
-    return run;
-}
-
-START_TEST(a_later_sample_covers_a_gap)
-{
-    passes(n3_shows_after_a_gap(STANDBY ",\"unwritable_us\":1000000"));
-    passes(n3_shows_after_a_gap(NOT_SEARCHED ",\"searched_us\":0,\"unwritable_us\":1000000"));
-    n3_could_write(n3_shows_after_a_gap(STANDBY ",\"unwritable_us\":500000"));
-    n3_could_write(n3_shows_after_a_gap(NO_SERVER ",\"unwritable_us\":1000000"));
-    n3_could_write(n3_shows_after_a_gap(STANDBY ",\"unwritable_us\":1000000,\"incomplete\":1"));
-}
-END_TEST
-
-static struct run_builder *n3_starts(const char *first, const char *then)
-{
-    struct run_builder *run = stalled();
-
-    PROCESSES(run, "n3", {6000, STANDBY}, {8700, NO_SERVER}, {9000, first}, {12000, then});
-    return run;
-}
-
-/* PostgreSQL 18 forks its I/O workers before its startup process. */
-START_TEST(a_server_that_starts_in_recovery)
-{
-    static const char workers[] = "\"pg\":{\"postmaster\":[1],\"other\":[3]}";
-
-    passes(n3_starts(workers, STANDBY));
-    passes(n3_starts("\"pg\":{" UP ",\"other\":[4]}", STANDBY));
-    n3_could_write(n3_starts("\"pg\":{\"postmaster\":[1],\"backend\":[1]}", STANDBY));
-    n3_could_write(n3_starts("\"pg\":{" UP ",\"walwriter\":[1]}", STANDBY));
-    n3_could_write(n3_starts(workers, PRIMARY));
-    n3_could_write(n3_starts(workers, NO_SERVER));
-}
-END_TEST
-
-START_TEST(a_new_server_is_found_late)
-{
-    struct run_builder *run = stalled();
-
-    PROCESSES(run, "n3", {6000, STANDBY}, {9500, NO_SERVER}, {12000, PRIMARY});
-    n3_could_write(run);
-    run = stalled();
-    PROCESSES(run, "n3", {6000, STANDBY}, {9700, NO_SERVER}, {12000, PRIMARY});
-    passes(run);
-}
-END_TEST
+/* --- dead, frozen or fenced ------------------------------------------------------------------- */
 
 static void fence(struct run_builder *run, const char *node, int64_t at_ms, const char *path,
                   bool fenced)
@@ -537,23 +257,6 @@ static json_t *add_fault(struct run_builder *run, const char *node, const char *
                                                 undone_ns, "state", "absent")));
     return run_find(run, "fault.injected");
 }
-
-START_TEST(the_time_of_a_sample_is_uncertain)
-{
-    struct run_builder *run = n3_shows(9400, 12000, PRIMARY);
-
-    passes(run);
-    run = n3_shows(9400, 12000, PRIMARY);
-    json_object_set_new(run_find_where(run, "clock", "node", "n3"), "error_ns",
-                        json_integer(150 * NS_PER_MS));
-    n3_could_write(run);
-    run = stalled();
-    PROCESSES(run, "n3", {8400, PRIMARY}, {12000, STANDBY ",\"took_us\":90000"});
-    n3_could_write(run);
-}
-END_TEST
-
-/* --- dead, frozen or fenced ------------------------------------------------------------------- */
 
 static struct run_builder *n3_is_silent(void)
 {
@@ -830,12 +533,8 @@ TEST_MAIN("gaps of single-writer", 60, NULL, NULL, the_message_says_what_would_d
           the_load_may_end_before_the_next_probe_is_due, the_kept_probe_watches_alone,
           without_a_kept_probe_every_stall_counts, standbys_stay_in_recovery,
           recovery_needs_an_identity_and_rejections, a_rejection_counts_from_when_it_was_sent,
-          a_read_only_primary_is_not_in_recovery, a_promotion_after_the_gap,
-          processes_that_cannot_write, processes_that_may_write, orphans_are_what_their_server_was,
-          a_standby_stays_in_recovery_while_it_stops, missing_samples_prove_nothing,
-          a_later_sample_covers_a_gap, a_server_that_starts_in_recovery, a_new_server_is_found_late,
-          the_time_of_a_sample_is_uncertain, a_node_that_is_off, a_node_that_answers_is_not_off,
-          a_frozen_server, a_node_that_is_fenced, a_node_may_be_switched_on_again,
-          a_primary_without_its_standbys, views_with_a_gap_or_without_sessions, promoted_and_killed,
-          promoted_and_rewound, thawed_without_its_quorum_rule_and_killed,
-          a_rebooted_standby_has_not_left_recovery)
+          a_read_only_primary_is_not_in_recovery, a_promotion_after_the_gap, a_node_that_is_off,
+          a_node_that_answers_is_not_off, a_frozen_server, a_node_that_is_fenced,
+          a_node_may_be_switched_on_again, a_primary_without_its_standbys,
+          views_with_a_gap_or_without_sessions, promoted_and_killed, promoted_and_rewound,
+          thawed_without_its_quorum_rule_and_killed, a_rebooted_standby_has_not_left_recovery)
