@@ -291,10 +291,11 @@ static enum status check_images(const struct fault_context *context, struct erro
     if (status != STATUS_OK || control.full_page_writes)
         return status;
     error_set(err, STATUS_UNSUPPORTED,
-              "full_page_writes is off on %s, so recovery could not repair the page",
+              "full_page_writes was off at the last checkpoint of %s, so recovery could not repair "
+              "the page",
               context->node);
-    error_hint(
-        err, "Set full_page_writes = on, or set irreparable: yes, which corrupts the node's data.");
+    error_hint(err, "Set full_page_writes = on and run CHECKPOINT, or set irreparable: yes, which "
+                    "corrupts the node's data.");
     return STATUS_UNSUPPORTED;
 }
 

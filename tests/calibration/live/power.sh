@@ -106,6 +106,11 @@ torn_and_unreadable() { # NODE
         "damage found, no loss claimed, fail"
 }
 
+checkpoints_with_images() { # NODE: the setting counts from the next checkpoint
+    sql "$1" CHECKPOINT
+    [ "$(sql "$1" "SELECT full_page_writes FROM pg_control_checkpoint()")" = t ]
+}
+
 # Somebody wants the server up at any price: else recovery stops at the page.
 case_torn_for_good() {
     local node
@@ -117,6 +122,7 @@ case_torn_for_good() {
     sql "$node" "ALTER SYSTEM RESET full_page_writes"
     sql "$node" "ALTER SYSTEM RESET ignore_checksum_failure"
     sql "$node" "SELECT pg_reload_conf()" >"$work/set"
+    until_ok 10 checkpoints_with_images "$node"
     [ "$code" -eq 1 ] || wrong "exit $code, expected 1"
     check_says integrity fail 'amcheck on n[1-3] found [0-9]+ problem'
     if [ -e "$run/ledger/present-$node.tokens" ]; then
